@@ -100,7 +100,7 @@ func (g *storedGame) measure(ctx context.Context) (all figures, err error) {
 			args []string
 		}{
 			{"ps: ms", time.Millisecond, []string{"ps", "--data", string(s.Data)}},
-			{"backup: µs per room", perRoom, []string{"backup", "--data", string(s.Data), filepath.Join(s.dir, "backup.tar.gz")}},
+			{"backup: µs per room", perRoom, []string{"backup", "--data", string(s.Data), filepath.Join(s.dir, "backup")}},
 			{"rehearsal: µs per room", perRoom, []string{"rehearse", "--json", "--data", s.Data.Path(datadir.Store)}},
 		} {
 			g.progress.line("%d rooms: %s", g.rooms, c.args[0])

@@ -168,8 +168,8 @@ var soleImporter = map[string][2]string{
 	"golang.org/x/oauth2":              {"rooms/accounts", "only games with sign-in need it"},
 	"github.com/coreos/go-oidc":        {"rooms/accounts", "only games with sign-in need it"},
 	"github.com/caddyserver/certmagic": {"internal/site/autotls", "only gateways need it"},
-	"github.com/minio/minio-go":        {"internal/backup/bucket/s3", "only serve needs it"},
-	"filippo.io/age":                   {"internal/backup/remote", "only serve needs it"},
+	"github.com/minio/minio-go":        {"internal/backup/bucket/s3", "only backups need it"},
+	"filippo.io/age":                   {"internal/backup/remote", "only backups need it"},
 	"github.com/evanw/esbuild":         {"cmd/limpet/internal/bundle", "every game's build would compile it"},
 }
 

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -54,8 +53,6 @@ func TestTheServerCallsForHelp(t *testing.T) {
 	stopRedis := sync.OnceValue(redis.Stop)
 	t.Cleanup(func() { must(t, stopRedis()) })
 	m := newMachine(t, variant{Version: "v1"})
-	must(t, os.MkdirAll(string(m.data), 0o700))
-	must(t, os.WriteFile(m.data.Path(datadir.Backups), nil, 0o600)) // in place of their directory
 	server := m.serve("--redis", "redis://"+ip+":6379", "--max-cpu", "0",
 		"--alert-url", receiver.URL+"/hush-topic", "--heartbeat-url", receiver.URL+"/hush-beat")
 
@@ -71,7 +68,6 @@ func TestTheServerCallsForHelp(t *testing.T) {
 
 	must(t, stopRedis())
 	got.await(t, "CRITICAL: The store is unreachable")
-	got.await(t, "WARNING: Scheduled backups are failing")
 	m.awaitBody("http://"+m.listen+"/limpet/status", `{"up":false}`)
 
 	receiver.Close()

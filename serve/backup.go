@@ -1,140 +1,88 @@
 package serve
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os"
-	"os/signal"
-	"slices"
-	"syscall"
+	"path/filepath"
+	"strings"
+	"time"
 
-	"golang.org/x/term"
+	"github.com/rs/zerolog"
 
-	"github.com/limpet-games/limpet/internal/backup"
 	"github.com/limpet-games/limpet/internal/backup/offsite"
-	"github.com/limpet-games/limpet/internal/backup/remote"
-	"github.com/limpet-games/limpet/internal/cli"
-	"github.com/limpet-games/limpet/internal/node/flags"
+	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/snapshot/redisstore"
 )
 
-func (a *app) runBackup(ctx context.Context, args []string, std cli.Streams) int {
-	f := flags.New("limpet backup", "Writes a consistent backup of limpet serve, which may be running, as a .tar.gz file: the "+
-		"rooms, tasks and bans, the secrets and the certificates. An existing FILE is replaced; - is standard output.")
-	f.Operands("FILE", 0, 1)
-	var data string
-	f.String(&data, "data", "", "DIR", dataHelp)
-	var checks, showKey, makesKey, takesOver bool
-	f.Bool(&checks, "check", "in place of FILE: prove that the newest remote backup can be restored, as the server does daily")
-	f.Bool(&showKey, "print-key", "in place of FILE: print the key of the remote backups, which a restore on another machine needs")
-	f.Bool(&makesKey, "new-key", "in place of FILE: print a new key, for the --backup-key of a cluster's hosts")
-	f.Bool(&takesOver, "take-over", "in place of FILE: take the remote backups, the alerts and the heartbeat over from another server")
-	var cluster clusterBackups
-	cluster.register(f)
-	if status, ok := std.Parse(f, args); !ok {
-		return status
+// newBackups returns the maker of the server's backups, or nil if they are off.
+func (srv *server) newBackups() (*offsite.Service, error) {
+	s, bs := srv.settings, srv.builds
+	if err := offsite.EnsureIdentity(bs.dir); err != nil { // it must start on a full disk
+		srv.log.Warn().Err(err).Msg("cannot record the server's identity, by which a restore recognizes its backups")
 	}
-	actions := slices.DeleteFunc([]bool{len(f.Args()) > 0, checks, showKey, makesKey, takesOver}, func(given bool) bool { return !given })
-	if len(actions) != 1 {
-		return f.Bad(errors.New("want one of FILE, --check, --print-key, --new-key and --take-over"))
-	}
-	if makesKey {
-		return std.Status("backup", printNewKey(std))
-	}
-	found, err := a.find(data)
-	isServe := err == nil && !found.State.Joined
-	isOfServe := isServe && f.FromEnv("redis") // it has the same variable
-	switch asksHosts := cluster.redis != "" && !isOfServe; {
-	case checks && asksHosts:
-		return std.Status("backup", cluster.check(ctx, std.Out))
-	case takesOver && asksHosts:
-		return std.Status("backup", cluster.takeOver(ctx, std.Out))
-	case err != nil && (checks || takesOver):
-		return std.Status("backup", fmt.Errorf("%w; for a cluster, set --redis", err))
-	case err != nil:
-		return std.Status("backup", err)
-	case takesOver && !isServe:
-		return f.Bad(errors.New("the hosts of a cluster make these backups: set --redis"))
-	case checks:
-		return std.Status("backup", checkBackup(ctx, found, std.Out))
-	case showKey:
-		return std.Status("backup", printKey(ctx, found.Dir, std))
-	case takesOver:
-		return std.Status("backup", takeOver(found.Dir, std))
-	}
-	if found.State.Redis {
-		_, _ = fmt.Fprintln(std.Err, "The rooms are in Redis, and not in this backup: back up Redis too, as with --backup-to.")
-	}
-	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM) // to remove the temporary files
-	defer stop()
-	name := f.Args()[0]
-	if name == "-" {
-		if out, ok := std.Out.(*os.File); ok && term.IsTerminal(int(out.Fd())) {
-			return f.Bad(errors.New("standard output is a terminal: redirect it, or name a file"))
+	if s.inherited {
+		if err := s.rememberOutward(bs.dir); err != nil {
+			return nil, err
 		}
-		if out, ok := std.Out.(*os.File); ok {
-			if offset, _ := out.Seek(0, io.SeekCurrent); offset > 0 { // a pipe has none
-				return std.Status("backup", errors.New("a package of the game has printed to standard output: name a file instead"))
-			}
-		}
-		if err := makePrivate(std.Out); err != nil {
-			_, _ = fmt.Fprintf(std.Err, "Other users may be able to read the secrets in this backup: %v\n", err)
-		}
-		return std.BackupStatus(backup.Write(ctx, found, "", std.Out))
 	}
-	if err = backup.WriteFile(ctx, found, name); err == nil {
-		_, err = fmt.Fprintf(std.Out, "backed up %s to %s; keep it private, as it holds the secrets\n", found.Dir, name)
+	if s.backupTo == "" && bs.dir.Has(datadir.BackupURL) {
+		srv.log.Warn().Err(os.Remove(bs.dir.Path(datadir.BackupURL))).Msg("this server had remote backups, but now runs without --backup-to")
 	}
-	return std.BackupStatus(err)
+	if s.backupTo == "" && s.backups.Every == 0 {
+		return nil, nil
+	}
+	cfg := offsite.Config{
+		Schedule: s.backups, Dir: bs.dir, To: s.backupTo, Log: srv.log, Disk: diskSpace,
+		Settings: newSettingsSaver(s, srv.app.name, bs.dir).files,
+		Build: func() (id, path string) {
+			id, path = srv.currentExecutable()
+			return id, bs.dir.Path(path)
+		},
+	}
+	if s.redis != "" {
+		redisstore.LogClient(zerolog.Nop()) // its errors are returned too
+		store, err := s.openRedis()         // its connections end with the process
+		if err != nil {
+			return nil, err
+		}
+		cfg.Redis = store
+	}
+	made, err := offsite.New(cfg)
+	if err != nil {
+		return nil, fmt.Errorf("set up the backups: %w", err)
+	}
+	return made, nil
 }
 
-// makePrivate restricts out to its owner if it is a regular file, which a shell has created with its own umask.
-func makePrivate(out io.Writer) error {
-	file, ok := out.(*os.File)
-	if !ok {
+// currentExecutable returns the build of the last reload, with its path in the data directory. It is safe for concurrent use.
+func (srv *server) currentExecutable() (id, path string) {
+	id = srv.builds.linked(currentLink)
+	return id, filepath.Join(buildsDir, id, binDir, srv.builds.name)
+}
+
+// runBackups makes backups until ctx is done, which is after the hosts have saved their rooms.
+func (srv *server) runBackups(ctx context.Context) error {
+	select {
+	case <-srv.started:
+	case <-ctx.Done():
 		return nil
 	}
-	info, err := file.Stat()
-	if err != nil || !info.Mode().IsRegular() || info.Mode().Perm()&0o077 == 0 {
-		return err
+	if srv.backups == nil {
+		if err := offsite.End(ctx, srv.builds.dir); err != nil {
+			srv.log.Warn().Err(err).Msg("backups are off, but the store may go on listing its changes for them")
+		}
+		<-ctx.Done()
+		return nil
 	}
-	return file.Chmod(info.Mode().Perm() &^ 0o077)
-}
-
-// printKey implements backup --print-key.
-func printKey(ctx context.Context, dir datadir.Dir, std cli.Streams) error {
-	key, err := offsite.KeyOf(dir)
-	if err == nil {
-		err = checkKey(ctx, dir, std.Err)
+	if srv.backups.Status().KeyUnsaved {
+		srv.log.Warn().Msg(saveKeyAdvice(srv.app.name))
 	}
-	if err != nil {
-		return err
-	}
-	if err := writeKey(key, std); err != nil {
-		return err
-	}
-	return offsite.MarkKeySaved(dir)
-}
-
-// printNewKey implements backup --new-key.
-func printNewKey(std cli.Streams) error {
-	key, err := remote.NewKey()
-	if err != nil {
-		return err
-	}
-	return writeKey(key, std)
-}
-
-func writeKey(key remote.Key, std cli.Streams) error {
-	if err := makePrivate(std.Out); err != nil {
-		_, _ = fmt.Fprintf(std.Err, "Other users may be able to read this key: %v\n", err)
-	}
-	if _, err := fmt.Fprintln(std.Out, key.Text()); err != nil {
-		return err
-	}
-	_, _ = fmt.Fprintln(std.Err, "Keep this key off this machine, as in a password manager. No remote backup can be restored without it.")
+	srv.backups.Run(ctx)
 	return nil
 }
 
@@ -142,12 +90,55 @@ func saveKeyAdvice(game string) string {
 	return "the key of the remote backups exists only on this machine: run " + game + " backup --print-key, and keep it elsewhere"
 }
 
-// takeOver implements backup --take-over.
-func takeOver(dir datadir.Dir, std cli.Streams) error {
-	b, err := offsite.TakeOver(dir)
-	if err == nil {
-		_, err = fmt.Fprintf(std.Out, "this server takes %s over with its next backup, unless that has backups with another key\n"+
-			"Users whom only the other server has deleted stay here; the log will name them.\n", b)
+// backupStatus describes the backups. It is safe for concurrent use.
+func (srv *server) backupStatus() api.Backups {
+	status := api.Backups{Doubts: srv.settings.doubts, TestCopy: srv.settings.testCopy}
+	if srv.backups != nil {
+		status.Remote = new(srv.backups.Status())
+		status.Remote.Check = new(srv.checks.Status())
 	}
-	return err
+	return status
+}
+
+// setup answers a datadir.SetupRequest, for limpet backup.
+func (srv *server) setup() (datadir.Setup, error) {
+	s := srv.settings
+	setup := datadir.Setup{
+		Settings: map[string][]byte{},
+		Redis:    s.redis, RedisCA: s.hostSetting("redis-ca"), RedisCert: s.hostSetting("redis-cert"), RedisKey: s.hostSetting("redis-key"),
+	}
+	setup.BuildID, setup.Build = srv.currentExecutable()
+	files, err := newSettingsSaver(s, srv.app.name, srv.builds.dir).files()
+	for _, f := range files {
+		var data bytes.Buffer
+		err = errors.Join(err, f.Write(&data))
+		setup.Settings[f.Name] = data.Bytes()
+	}
+	return setup, err
+}
+
+// readBackupTimeout is below the write timeout of the operations listener.
+const readBackupTimeout = 100 * time.Second
+
+// stateInBackup answers a datadir.StateRequest, for the console.
+func (srv *server) stateInBackup(ctx context.Context, request string) datadir.StateResponse {
+	if !srv.readingBackup.TryLock() { // each needs space for two copies of the store
+		return datadir.StateResponse{Error: "another backup is being read: try again"}
+	}
+	defer srv.readingBackup.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, readBackupTimeout)
+	defer cancel()
+	age, room, _ := strings.Cut(strings.TrimSpace(request), " ")
+	out, err := srv.runInBackground(ctx, "data", "export", "--data", string(srv.builds.dir), "--from", age, "--", room)
+	if ctx.Err() != nil {
+		err = fmt.Errorf("reading the backup takes too long: on the server, run %s data restore %s --from %s", srv.builds.name, room, age)
+	}
+	var r datadir.StateResponse
+	if err == nil {
+		err = json.Unmarshal(out, &r.Export)
+	}
+	if err != nil {
+		r.Error = err.Error()
+	}
+	return r
 }

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/limpet-games/limpet/internal/backup/offsite"
 	"github.com/limpet-games/limpet/internal/cli"
 	"github.com/limpet-games/limpet/internal/gatewayd"
 	"github.com/limpet-games/limpet/internal/node/flags"
@@ -42,7 +41,6 @@ func newApp(game Game, typed string) *app {
 			{Name: "serve", About: "run the game: page, gateway and room hosts", Run: a.runServe, Raw: true},
 			{Name: "install", About: "run serve as a systemd service", Run: a.runInstall},
 			{Name: "reload", About: "roll out this executable while people play", Run: a.runReload, Operand: cli.Files},
-			{Name: "backup", About: "back up rooms, secrets and certificates", Run: a.runBackup, Operand: cli.Files, Raw: true},
 			{Name: "restore", About: "restore a backup", Run: a.runRestore, Operand: cli.Files},
 		}},
 		{Title: "Run a node of a cluster", Commands: []cli.Command{
@@ -53,8 +51,8 @@ func newApp(game Game, typed string) *app {
 	}
 	operations := cli.Operations(nil)
 	for i, g := range operations {
-		// The game's own backup has the secrets too.
-		operations[i].Commands = slices.DeleteFunc(g.Commands, func(c cli.Command) bool { return c.Name == "backup" || c.Name == "restore" })
+		// The game's own restore has the secrets too.
+		operations[i].Commands = slices.DeleteFunc(g.Commands, func(c cli.Command) bool { return c.Name == "restore" })
 		for j, c := range operations[i].Commands {
 			if c.Name == "rollout" {
 				g.Commands[j].Run = a.unlessServed(c.Run)
@@ -69,8 +67,6 @@ func newApp(game Game, typed string) *app {
 		Groups:  slices.Concat(own, operations, []cli.Group{legal}),
 		Command: command,
 		Daily:   []string{"serve", "install", "reload", "ps", "player", "data", "ban", "notice", "backup", "restore"},
-		Remote:  offsite.List,
-		Bucket:  offsite.ListAt,
 		Local:   func(data string) (cli.Local, error) { return cli.Served(a.name, data) },
 	}
 	return a

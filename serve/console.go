@@ -31,8 +31,6 @@ func (srv *server) execute(ctx context.Context, request string, reloads chan<- f
 	err := json.Unmarshal([]byte(request), &o)
 	switch {
 	case err != nil:
-	case o.BackUp:
-		err = srv.backups.Request()
 	case o.CheckBackup && srv.checks != nil:
 		srv.checks.Request()
 	case o.RollBack != nil:
@@ -55,7 +53,7 @@ func (srv *server) status() (api.Server, error) {
 	}
 	s := api.Server{
 		Build: current.Version, BuildID: current.id, Reloading: srv.reloading.Load(), Data: string(srv.builds.dir),
-		Backups: srv.backupStatus(), BackingUp: srv.backups.Busy(), Files: []api.BackupFile{},
+		Backups:       srv.backupStatus(),
 		DataTemporary: srv.dataTemporary, SecondServer: srv.rivals.Rival(),
 	}
 	if previous, err := srv.builds.open(srv.builds.linked(previousLink)); err == nil { // otherwise none is kept
@@ -67,11 +65,7 @@ func (srv *server) status() (api.Server, error) {
 	if why := srv.notDeployed.Load(); why != nil {
 		s.NotDeployed = *why
 	}
-	files, err := srv.builds.dir.Backups()
-	for _, f := range files {
-		s.Files = append(s.Files, api.BackupFile{Path: f.Path, Time: f.Time, Bytes: f.Size})
-	}
-	return s, err
+	return s, nil
 }
 
 // reloaderWait outlasts the reloader's routine checks, but not a reload.

@@ -48,25 +48,18 @@ func (c console) idle() (s api.Server) {
 	wait.Until(c.t, "the server has finished", func() bool {
 		var err error
 		s, err = admin.GetServer.Call(c.t.Context(), c.Client, admin.Nothing{})
-		return err == nil && !s.BackingUp && !s.Rollback.Running
+		return err == nil && !s.Rollback.Running
 	})
 	return s
 }
 
-func TestConsoleBacksUpAndRollsBack(t *testing.T) {
+func TestConsoleRollsBack(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t, variant{Version: "v1"})
 	server := m.serve("--hosts", "1")
 	c := m.console()
 	if _, book := c.request("GET", "/console/runbook.md", ""); !bytes.Contains(book, []byte("/mygame' reload --undo")) {
 		t.Error("the runbook does not name this server's way back")
-	}
-
-	for n := 1; n <= 2; n++ { // the schedule makes only one
-		_, err := admin.BackUp.Call(t.Context(), c.Client, admin.Nothing{})
-		if files := c.idle().Files; err != nil || len(files) < n {
-			t.Fatalf("backup %d: %v, %v", n, files, err)
-		}
 	}
 
 	stale := c.idle()

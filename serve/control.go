@@ -150,6 +150,12 @@ func (srv *server) serveClient(ctx context.Context, conn net.Conn, requests chan
 		_ = json.NewEncoder(conn).Encode(srv.backupStatus()) // the gateway asks again
 		return
 	}
+	if string(line) == datadir.SetupRequest {
+		if setup, err := srv.setup(); err == nil { // the command reports a missing response
+			_ = json.NewEncoder(conn).Encode(setup)
+		}
+		return
+	}
 	if request, ok := strings.CutPrefix(string(line), datadir.StateRequest); ok && err == nil {
 		_ = json.NewEncoder(conn).Encode(srv.stateInBackup(ctx, request)) // the gateway reports a missing response
 		return

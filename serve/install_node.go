@@ -142,7 +142,6 @@ func (m *membership) plan(v service, s *settings) (all []clusterNode) {
 		hostOps = cmp.Or(s.ops, hostOps)
 	}
 	if s.hosts = 1; s.redis != "" {
-		s.backups.Every = time.Hour // which hostEnv passes on as the interval of the rooms' copies; nodes make no local backups
 		env := unlessSet(s.hostEnv(v.data), drop...)
 		if s.backupTo != "" {
 			env = append(env, setting("backup-to", string(s.backupTo)), setting("backup-dir", cmp.Or(variable("backup-dir"), v.data.Path(backupMirror))))

@@ -20,6 +20,7 @@ import (
 	"github.com/limpet-games/limpet/internal/backup/bucket"
 	"github.com/limpet-games/limpet/internal/backup/offsite"
 	"github.com/limpet-games/limpet/internal/backup/remote"
+	"github.com/limpet-games/limpet/internal/cli"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/internal/sys/textfile"
@@ -62,7 +63,7 @@ func (k *keeper) printSettings(game string, out, warnings io.Writer) error {
 	if err != nil {
 		return err
 	}
-	if err := makePrivate(out); err != nil {
+	if err := cli.MakePrivate(out); err != nil {
 		_, _ = fmt.Fprintf(warnings, "Other users may be able to read the secrets in these settings: %v\n", err)
 	}
 	return json.NewEncoder(out).Encode(shared)

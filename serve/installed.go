@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/node/flags"
@@ -126,13 +125,13 @@ func settingsOfNodes(host, gateway variables) variables {
 	all.set("data", string(data))
 	all.set("advertise", flags.HostOnly(all.get("gossip")))
 	all.set("name", cmp.Or(host.get("name"), strings.TrimSuffix(gateway.get("name"), daemon.GatewayName(""))))
-	all.remove("gossip", "link", "ops-token-file", "undo-dir", "cluster-key-file", "backup-key")
-	if host != nil && gateway != nil && host.get("memory") != gateway.get("memory") { // each has its share
+	all.remove("gossip", "link", "ops-token-file", "undo-dir", "cluster-key-file", "backup-key", "copy-every") // 0.13.0 has set the last
+	if host != nil && gateway != nil && host.get("memory") != gateway.get("memory") {                          // each has its share
 		all.remove("memory")
 	}
 	defaults := map[string]string{
 		"history-dir": data.Path(datadir.History), "acme-data": data.Path(datadir.Certificates),
-		"copy-every": time.Hour.String(), "ops": defaultOps, "backup-dir": data.Path(backupMirror),
+		"ops": defaultOps, "backup-dir": data.Path(backupMirror),
 	}
 	switch hasKeys := all.get("auth-keys")+all.get("auth-jwks") != ""; { // see guestDefaults
 	case all.get("no-guests") == "true" && !hasKeys:

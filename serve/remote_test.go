@@ -87,7 +87,7 @@ func TestRemoteBackups(t *testing.T) {
 	user := p.play("v1", "").User
 	p.save()
 	early := old.backedUp()
-	old.run(0, "backed up", "backup", "early.tar.gz")
+	old.run(0, "backed up", "backup", "early")
 	p.play("v1", "")
 	p.save()
 	old.run(0, "", "data", "delete-user", "ann", "--yes", "--force")
@@ -120,7 +120,7 @@ func TestRemoteBackups(t *testing.T) {
 	successor.logs(remote.ErrWaiting.Error())
 	m.run(0, "takes", "backup", "--take-over")
 	m.backedUp()
-	m.run(0, `"state": 1`, "data", "export", "count/one", "--from", early) // this machine has no file of that time
+	m.run(0, `"state": 1`, "data", "export", "count/one", "--from", early)
 
 	server = old.serve(args...)
 	old.reports("bucket_taken")
@@ -130,7 +130,7 @@ func TestRemoteBackups(t *testing.T) {
 	server.stop()
 
 	third := newMachine(t, variant{Version: "v1"})
-	third.run(0, "restored", "restore", filepath.Join(old.home, "early.tar.gz"))
+	third.run(0, "restored", "restore", filepath.Join(old.home, "early"))
 	third.knowsDeletion(datadir.Store)
 }
 

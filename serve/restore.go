@@ -49,7 +49,7 @@ func (a *app) runRestore(ctx context.Context, args []string, std cli.Streams) in
 	}
 	r.Dir, r.From = found.Dir, strings.Join(f.Args(), "")
 	switch selects := list || !r.At.IsZero(); {
-	case r.From == "" && !selects:
+	case r.From == "" && !selects && !offsite.DefaultOf(r.Dir).HasOwnKey():
 		return f.Bad(errors.New("want FILE or URL"))
 	case selects && !isRemote(r.From):
 		return f.Bad(fmt.Errorf("--at and --list need a bucket or a directory, and %s is neither", r.From))

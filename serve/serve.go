@@ -39,6 +39,7 @@ func Main(game Game) {
 	if filepath.Base(os.Args[0]) == "gatewayd" && !a.program.Handles(args) { // a link, as in images
 		args = append([]string{"gatewayd"}, args...)
 	}
+	leaveArchiveToServe013(args)
 	streams := cli.Streams{In: os.Stdin, Out: resultStream(), Err: os.Stderr}
 	switch {
 	case len(args) == 0:

@@ -3,20 +3,15 @@
 package serve
 
 import (
-	"bytes"
-	"compress/gzip"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
@@ -61,19 +56,10 @@ func TestLifeOfAServer(t *testing.T) {
 	ann.save()
 	m.run(0, "1 rooms, 0 would not load", "rehearse")
 	m.run(0, "1 rooms, 0 would not load", "rehearse", "--data", string(m.data))
-	m.run(1, "typo is not a data directory", "backup", "--data", "typo", "backup.tar.gz")
-	m.run(0, "backed up", "backup", "backup.tar.gz")
-	redirected := exec.Command("sh", "-c", "umask 022; ./mygame backup - > redirected.tar.gz")
-	redirected.Dir, redirected.Env = m.home, m.env
-	must(t, redirected.Run())
-	if info, err := os.Stat(filepath.Join(m.home, "redirected.tar.gz")); err != nil || info.Mode().Perm() != 0o600 || info.Size() == 0 {
-		t.Errorf("the backup on standard output: %v, %v", info, err)
-	}
-	spoiled := exec.Command("sh", "-c", "(echo banner; ./mygame backup -) > redirected.tar.gz")
-	if spoiled.Dir, spoiled.Env = m.home, m.env; spoiled.Run() == nil {
-		t.Error("a backup was appended to other output")
-	}
-	m.run(1, "is in use by", "restore", "backup.tar.gz")
+	m.run(1, "typo is not a data directory", "backup", "--data", "typo", "carried")
+	m.run(1, "a backup is a directory", "backup", "nightly.tar.gz")
+	m.run(0, "backed up", "backup", "carried")
+	m.run(1, "is in use by", "restore", "carried")
 	server.stop()
 
 	// A restart reuses the copy of its build, as it must on a full disk, and keeps the history.
@@ -92,15 +78,15 @@ func TestLifeOfAServer(t *testing.T) {
 	server.stop()
 
 	other := newMachine(t, variant{Version: "v2"})
-	other.run(0, "restored", "restore", filepath.Join(m.home, "backup.tar.gz"))
+	other.run(0, "restored", "restore", filepath.Join(m.home, "carried"))
 	other.serve("--hosts", "1")
-	if again := other.join(ann.Guest(), ann.count).play("v2", ""); again.User != first.User {
-		t.Errorf("the guest was %s, and is %s", first.User, again.User)
+	if again := other.join(ann.Guest(), ann.count).play("v2", ""); again.User != first.User || again.Word != first.Word {
+		t.Errorf("the room saw %+v, and now sees %+v", first, again)
 	}
 	other.run(0, "cheater", "bans")
 }
 
-func TestScheduledBackups(t *testing.T) {
+func TestBackupsInTheDataDirectory(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t, variant{Version: "v1"})
 	env := m.env
@@ -110,42 +96,43 @@ func TestScheduledBackups(t *testing.T) {
 	ann := m.join(client.NewGuest, 0)
 	ann.play("v1", "")
 	ann.save()
-	saved := time.Now()
-	var backup datadir.Backup
-	wait.Until(t, "there is a later backup", func() bool {
-		all, err := m.data.Backups()
-		if must(t, err); len(all) > 0 {
-			backup = all[0]
-		}
-		return backup.Time.After(saved)
-	})
-	psShows := func(text string) {
-		wait.For(t, "ps shows "+text, func() error {
-			if out, _ := m.command("ps").CombinedOutput(); !strings.Contains(string(out), text) {
-				return errors.New(string(out))
-			}
-			return nil
-		})
-	}
-	psShows(" ago (every 1s)")
-	readsBackups(m, backup.Path)
-
-	if info, err := os.Stat(backup.Path); err != nil || info.Mode().Perm() != 0o600 {
-		t.Errorf("the backup: %v, %v", info, err)
-	}
+	early := m.backedUp()
+	m.psShows(" ago, to " + m.data.Path(datadir.Backups))
+	m.psShows("No backup leaves this machine")
+	readsBackups(m)
+	m.run(0, "rooms read: 1", "backup", "--check")
+	ann.play("v1", "")
+	ann.save()
+	ann.Close()
 	server.stop()
 
 	other := newMachine(t, variant{Version: "v1"})
-	other.run(0, "restored", "restore", backup.Path)
-	other.write(filepath.Join(filepath.Base(string(other.data)), datadir.Backups), nil) // in place of the directory
-	m = other
+	must(t, os.CopyFS(other.data.Path(datadir.Backups), os.DirFS(m.data.Path(datadir.Backups))))
+	other.run(1, "has backups up to", "serve", "--listen", other.listen)
+	other.run(0, "restored", "restore")
+	other.serve()
+	other.join(ann.Guest(), 2).play("v1", "")
+
+	m.run(0, "restored", "restore", "--at", early)
+	must(t, os.RemoveAll(m.data.Path(datadir.Backups)))
+	must(t, os.WriteFile(m.data.Path(datadir.Backups), nil, 0o600)) // in place of the directory
 	m.serve("--hosts", "1", "--backup-every", "1s")
-	m.join(ann.Guest(), ann.count).play("v1", "")
-	psShows("WARNING  Scheduled backups are failing")
+	m.join(ann.Guest(), 1).play("v1", "")
+	m.psShows("WARNING Backups are failing")
 }
 
-// readsBackups reads the room count/one in the scheduled backups, as the console does and in the ways that must fail.
-func readsBackups(m *machine, backup string) {
+func (m *machine) psShows(text string) {
+	m.t.Helper()
+	wait.For(m.t, "ps shows "+text, func() error {
+		if out, _ := m.command("ps").CombinedOutput(); !strings.Contains(strings.Join(strings.Fields(string(out)), " "), text) {
+			return errors.New(string(out))
+		}
+		return nil
+	})
+}
+
+// readsBackups reads the room count/one in the backups, as the console does and in the ways that must fail.
+func readsBackups(m *machine) {
 	t := m.t
 	state, err := m.data.ReadState()
 	must(t, err)
@@ -163,17 +150,8 @@ func readsBackups(m *machine, backup string) {
 		t.Errorf("reading last week's backup: %v", err)
 	}
 	elsewhere := strings.Replace(gateway.URLs[0], "127.0.0.1", "localhost", 1) // the command takes it for another cluster
-	m.run(1, "no scheduled backups of this cluster", "data", "export", "count/one", "--from", "1ms", "--ops", elsewhere,
+	m.run(1, "no backups of this cluster", "data", "export", "count/one", "--from", "1ms", "--ops", elsewhere,
 		"--ops-token-file", m.data.Path(datadir.OpsTokens))
-
-	compressed, err := os.ReadFile(backup)
-	must(t, err)
-	archive, err := gzip.NewReader(bytes.NewReader(compressed))
-	must(t, err)
-	plain, err := io.ReadAll(archive)
-	must(t, err)
-	m.write("backup.tar", plain)
-	m.run(1, "has been decompressed", "data", "export", "count/one", "--from", "backup.tar")
 }
 
 // checkPrivate checks that other users of the machine can neither read the data nor use the admin API.

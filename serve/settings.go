@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/backup/offsite"
-	"github.com/limpet-games/limpet/internal/backup/schedule"
 	"github.com/limpet-games/limpet/internal/cli"
 	"github.com/limpet-games/limpet/internal/gatewayd"
 	"github.com/limpet-games/limpet/internal/node/daemon"
@@ -36,7 +35,7 @@ type settings struct {
 	confirmAfter time.Duration
 	acceptBuild  string // only serve has the flag
 	trial        bool   // likewise
-	backups      schedule.Settings
+	backups      offsite.Schedule
 	backupTo     offsite.Destination
 	inherited    bool        // from a restored backup
 	restoredIn   datadir.Dir // has the datadir.RestoredSettings that this user can trust
@@ -82,7 +81,7 @@ func newSettings(command, about string) (*settings, error) {
 		defaultOps+" if that is free", flags.OptionalAddr)
 	f.Duration(&s.confirmAfter, "confirm-after", 10*time.Minute, 0, 365*24*time.Hour,
 		"confirm new state versions once a build has run this long without a failure; 0 leaves it to limpet rollout --confirm")
-	f.String(new(string), "backup-to", "", "URL", "bucket or directory that gets an encrypted backup every minute, as "+
+	f.String(new(string), "backup-to", "", "URL", "bucket or directory that gets the backups in place of the data directory, as "+
 		"s3://BUCKET/PATH?endpoint=URL with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; or off", func(text string) (err error) {
 		s.backupTo, err = offsite.ParseDestination(text)
 		return err
@@ -262,9 +261,6 @@ func (s *settings) hostEnv(dir datadir.Dir) []string {
 	}
 	// Hosts stop together, so they save their rooms instead of migrating them.
 	defaults := []string{setting("drain-deadline", "0s"), memoryShare(hostsMemory / s.hosts), historyIn(dir)}
-	if s.redis != "" {
-		defaults = append(defaults, setting("copy-every", min(s.backups.Every, 24*time.Hour).String()))
-	}
 	return append(s.environment(defaults...), store,
 		setting("cluster-key-file", dir.Path(datadir.ClusterKey)))
 }

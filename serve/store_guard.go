@@ -296,6 +296,9 @@ func redisLocation(url string) string {
 
 // checkDestination keeps a server from starting empty beside its backups.
 func (s *settings) checkDestination(ctx context.Context, dir datadir.Dir) error {
+	if s.backupTo == "" && !dir.Has(datadir.ClusterKey) { // only the backups were brought to this directory
+		return offsite.DefaultOf(dir).CheckEmpty(ctx)
+	}
 	if s.backupTo == "" {
 		return nil
 	}

@@ -112,8 +112,8 @@ func newService(name string, s *settings) (service, error) {
 	resolved := []string{setting("data", string(v.data))}
 	if s.backupTo != "" {
 		resolved = append(resolved, setting("backup-to", string(s.backupTo)))
-		v.copies = append(v.copies, [2]string{v.gameEnv(), v.gameEnvCopy()})
 	}
+	v.copies = append(v.copies, [2]string{v.gameEnv(), v.gameEnvCopy()}) // for the backups
 	if s.backupTo.IsDir() {
 		v.backupDir = string(s.backupTo)
 	}

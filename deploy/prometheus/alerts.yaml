@@ -187,11 +187,11 @@ groups:
         annotations:
           summary: "{{ with $labels.instance }}{{ . }}: {{ end }}{{ if eq $labels.problem `certificate_expires` }}Certificates expire soon{{ end }}{{ if eq $labels.problem `certificate_not_issued` }}Gateways cannot obtain or renew certificates{{ end }}"
       - alert: LimpetBackupsFail
-        expr: max without (severity) (limpet_problems{problem=~"backups_fail|backups_overdue|remote_backups_fail|backup_check_fails|bucket_taken|bucket_of_other_store"}) == 1
+        expr: max without (severity) (limpet_problems{problem=~"backups_fail|backup_check_fails|bucket_taken|bucket_of_other_store"}) == 1
         for: 600s
         labels: { severity: page, situation: "it will fail before morning" }
         annotations:
-          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}{{ if eq $labels.problem `backups_fail` }}Scheduled backups are failing{{ end }}{{ if eq $labels.problem `backups_overdue` }}A scheduled backup is overdue: it has not finished{{ end }}{{ if eq $labels.problem `remote_backups_fail` }}Remote backups are failing or late{{ end }}{{ if eq $labels.problem `backup_check_fails` }}The newest remote backup has failed its check, so a restore may fail too{{ end }}{{ if eq $labels.problem `bucket_taken` }}Another server backs up to this bucket, so this one does not{{ end }}{{ if eq $labels.problem `bucket_of_other_store` }}The newest backup in the bucket is not of this Redis, so the hosts make none{{ end }}"
+          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}{{ if eq $labels.problem `backups_fail` }}Backups are failing or late{{ end }}{{ if eq $labels.problem `backup_check_fails` }}The newest backup has failed its check, so a restore may fail too{{ end }}{{ if eq $labels.problem `bucket_taken` }}Another server backs up to this bucket, so this one does not{{ end }}{{ if eq $labels.problem `bucket_of_other_store` }}The newest backup in the bucket is not of this Redis, so the hosts make none{{ end }}"
       - alert: LimpetAddressLimited
         expr: max without (severity) (limpet_problems{problem=~"address_limited"}) == 1
         for: 60s
@@ -229,7 +229,7 @@ groups:
         annotations:
           summary: "{{ with $labels.instance }}{{ . }}: {{ end }}The server's data will be lost with its container"
       - alert: LimpetDegrading
-        expr: max without (severity) (limpet_problems{problem=~"goroutines_leak|code_slow|state_large|host_busy|room_hot|inputs_undecodable|store_rolled_back|state_growing|state_near_limit|state_over_limit|deletion_overdue|releases_apart|maintenance|other|backups_too_large|alerts_fail|backup_key_unsaved"}) == 1 or max without (severity) (limpet_problems{problem=~"store_slow|memory_growing|handlers_fail|behavior_changed",severity="warning"}) == 1
+        expr: max without (severity) (limpet_problems{problem=~"backups_too_large|backup_key_unsaved|goroutines_leak|code_slow|state_large|host_busy|room_hot|inputs_undecodable|store_rolled_back|state_growing|state_near_limit|state_over_limit|deletion_overdue|releases_apart|maintenance|other|alerts_fail"}) == 1 or max without (severity) (limpet_problems{problem=~"store_slow|memory_growing|handlers_fail|behavior_changed",severity="warning"}) == 1
         for: 60s
         labels: { severity: ticket }
         annotations:

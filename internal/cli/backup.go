@@ -49,28 +49,6 @@ func (d storeDir) find(p *Program, create bool) (string, error) {
 	return dir, nil
 }
 
-func runBackup(ctx context.Context, args []string, std Streams) int {
-	var data storeDir
-	f := flags.New("limpet backup", "Writes a consistent, verified backup of the SQLite store to a new file, while hosts keep running.")
-	f.Operands("FILE", 1, 1)
-	data.register(f)
-	if status, ok := std.Parse(f, args); !ok {
-		return status
-	}
-	dir, err := data.find(std.program, false)
-	if err != nil {
-		return f.Bad(err)
-	}
-	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM) // to remove the partial file
-	defer stop()
-	file := f.Args()[0]
-	if err := sqlitestore.Backup(ctx, dir, file); err != nil {
-		return std.BackupStatus(err)
-	}
-	fmt.Fprintf(std.Out, "backed up %s to %s\n", dir, file)
-	return 0
-}
-
 func runRestore(ctx context.Context, args []string, std Streams) int {
 	var data storeDir
 	f := flags.New("limpet restore", "Replaces the SQLite store with a backup, and keeps the old file. Stop the hosts first.")

@@ -32,9 +32,6 @@ func TestStoreCommandsExplainMistakes(t *testing.T) {
 		status int
 		says   string
 	}{
-		{[]string{"backup", none}, 2, "--data DIR"},
-		{[]string{"backup", none, "--data", none}, 2, "no store in " + none},
-		{[]string{"backup", filepath.Join(dir, sqlitestore.FileName), "--data", dir}, 1, "already exists"},
 		{[]string{"restore", none, "--data", none}, 1, "restore " + none},
 		{[]string{"copy-store", "--data", dir}, 2, "--redis URL"},
 		{[]string{"copy-store", dir, url}, 2, "--redis URL"},
@@ -56,7 +53,10 @@ func TestStoreCommandsExplainMistakes(t *testing.T) {
 func TestStoreCommandsFindTheLocalStore(t *testing.T) {
 	p, dir, file := testProgram("./mygame"), emptyStore(t), filepath.Join(t.TempDir(), "backup")
 	p.Local = func(string) (Local, error) { return Local{Store: dir}, nil }
-	for _, step := range [][2]string{{"backup", "backed up " + dir}, {"restore", "the previous store is kept as " + dir}} {
+	if err := sqlitestore.Backup(t.Context(), dir, file); err != nil {
+		t.Fatal(err)
+	}
+	for _, step := range [][2]string{{"restore", "the previous store is kept as " + dir}} {
 		if status, out, errOut := p.say(step[0], file); status != 0 || !strings.Contains(out, step[1]) {
 			t.Errorf("%s: status %d, %q, %q", step[0], status, out, errOut)
 		}

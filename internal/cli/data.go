@@ -67,11 +67,9 @@ func runData(ctx context.Context, args []string, std Streams) int {
 		_, err := document.ParsePath(s)
 		return err
 	}, warnOfSecond(std, "field", &d.field, "run one command for each field"))
-	f.String(&d.from, "from", "", "SOURCE", "a time, such as 1d or 2030-01-02T15:04; the file of a backup or an export; or an archived room")
-	if std.program != nil && std.program.Bucket != nil {
-		f.String(&d.backupTo, "backup-to", "", "URL", "with --from TIME in a cluster: the bucket of its backups, as the hosts have it")
-		f.String(&d.backupKey, "backup-key", "", "FILE", "the key of that bucket, or a file with it")
-	}
+	f.String(&d.from, "from", "", "SOURCE", "a time, such as 1d or 2030-01-02T15:04; the directory of a backup; an export; or an archived room")
+	f.String(&d.backupTo, "backup-to", "", "URL", "with --from TIME in a cluster: the bucket of its backups, as the hosts have it")
+	f.String(&d.backupKey, "backup-key", "", "FILE", "the key of that bucket, or a file with it")
 	f.String(&d.before, "before", "", "ID", "with restore: take back what this deploy or command has changed")
 	f.String(&d.only, "only", "", "WHAT", "restore only rooms that are gone, or with --before only losses: numbers that fell, and what was removed",
 		func(s string) error {

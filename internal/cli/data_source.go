@@ -21,7 +21,11 @@ type source = restore.Source
 // openSource opens what --from names. Without it, the source is the current state.
 func (d *dataCommand) openSource(ctx context.Context, kind string) (source, error) {
 	name := d.from
-	if _, err := os.Stat(name); err == nil && name != api.FromKept {
+	switch info, err := os.Stat(name); {
+	case err != nil || name == api.FromKept:
+	case info.IsDir():
+		return d.openDirectory(ctx, name, kind)
+	default:
 		return d.openFile(ctx, name, kind)
 	}
 	if id, err := wire.ParseRoom(name); err == nil && snapshot.IsAside(id) {

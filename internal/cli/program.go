@@ -12,7 +12,6 @@ import (
 	"os/exec"
 	"slices"
 
-	"github.com/limpet-games/limpet/internal/backup"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 )
@@ -30,9 +29,6 @@ type Program struct {
 	// Local finds the cluster that runs on this machine with the data directory given by --data, which may be empty.
 	// It returns the zero Local if there is none, and an error if the user must act, for example to get access.
 	Local func(data string) (Local, error)
-
-	Remote backup.Remote // nil if the program cannot read buckets
-	Bucket backup.Bucket // nil together with Remote
 }
 
 // Local tells commands how to reach a cluster on this machine without flags.

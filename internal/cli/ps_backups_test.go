@@ -11,14 +11,12 @@ import (
 func TestPsShowsBackups(t *testing.T) {
 	last := time.Date(2001, 1, 9, 0, 0, 0, 0, time.UTC) // the age is by the server's clock
 	for want, b := range map[string]*api.Backups{
-		"Last backup: 12m ago (every 1h); 31 kept, back to 7d3h ago, in 93.0 MiB of 5.0 GiB\n": {
-			EveryMS: 3_600_000, Last: last, AgeMS: new(int64(720_400)), Oldest: last.Add(-171 * time.Hour), Count: 31,
+		"Last backup: 12m ago, to /b; 31 kept, back to 7d3h ago, in 93.0 MiB of 5.0 GiB\nNo backup leaves": {Remote: &api.RemoteBackups{
+			To: "/b", Local: true, Last: last, AgeMS: new(int64(720_400)), Oldest: last.Add(-171 * time.Hour), Count: 31,
 			Bytes: 93 << 20, LimitBytes: 5 << 30,
-		},
-		"Last backup: none (scheduled backups are off)\n":                         {},
-		"Last backup: none yet (every 1m30s). The rooms are in Redis, and NOT in": {EveryMS: 90_000, WithoutRooms: true},
-		"unknown until s3://b answers":                                            {Remote: &api.RemoteBackups{To: "s3://b", Unlisted: true}},
-		"s3://b has 19":                                                           {Remote: &api.RemoteBackups{To: "s3://b", Count: 19}},
+		}},
+		"unknown until s3://b answers": {Remote: &api.RemoteBackups{To: "s3://b", Unlisted: true}},
+		"s3://b has 19":                {Remote: &api.RemoteBackups{To: "s3://b", Count: 19}},
 	} {
 		var out strings.Builder
 		err := printPs(&out, verdict{}, api.Overview{Gateways: []api.NodeReport{{}, {Backups: b}}})

@@ -2,14 +2,12 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/signal"
 	"syscall"
 
-	"github.com/limpet-games/limpet/internal/backup"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/sys/display"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
@@ -61,15 +59,4 @@ func printDamage(out io.Writer, d *sqlitestore.DamageError) (lines int) {
 		line("incomplete", "table "+table)
 	}
 	return lines
-}
-
-// BackupStatus is like Status, for the result of a backup, which may be that of a damaged store.
-func (std Streams) BackupStatus(err error) int {
-	damage, ok := errors.AsType[*sqlitestore.DamageError](err)
-	if !ok {
-		return std.Status("backup", err)
-	}
-	std.Status("backup", errors.New("the store is damaged and needs limpet repair-store; the backup has all that is readable"))
-	printDamage(std.Err, damage)
-	return backup.ExitDamaged
 }

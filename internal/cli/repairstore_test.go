@@ -31,10 +31,9 @@ func TestDamagedStoreIsBackedUpAndRepaired(t *testing.T) {
 		status int
 		says   string
 	}{
-		{[]string{"backup", backup}, 3, "lost        wallet/ann\n"},
+		{[]string{"backup", backup}, 3, `unreadable rooms: "wallet/ann"`},
 		{[]string{"repair-store"}, 0, "lost        wallet/ann\nrepaired"},
 		{[]string{"repair-store"}, 0, "is sound"},
-		{[]string{"restore", backup}, 0, "restored"},
 	} {
 		if status, out, errOut := say(append(step.args, "--data", dir)...); status != step.status || !strings.Contains(out+errOut, step.says) {
 			t.Errorf("%v: status %d, %q, %q", step.args, status, out, errOut)

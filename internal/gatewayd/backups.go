@@ -23,7 +23,7 @@ const (
 	backupsSilence = time.Minute // after which the lack of a response is a problem
 )
 
-// backupWatch follows the scheduled backups of the serve that has started this gateway, which runs the same build. It
+// backupWatch follows the backups of the serve that has started this gateway, which runs the same build. It
 // asks on the control socket, because a status file could not be written when the disk is full.
 type backupWatch struct{ latest atomic.Pointer[api.Backups] }
 
@@ -32,22 +32,18 @@ func watchBackups(p *daemon.Wiring) *backupWatch {
 	if dir == "" {
 		return w
 	}
-	p.Metrics.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "limpet_backup_last_seconds", Help: "Start of the last scheduled backup, as Unix time in seconds, or 0.",
-	}, func() float64 {
-		if b := w.status(); b != nil && !b.Last.IsZero() {
-			return float64(b.Last.Unix())
-		}
-		return 0
-	}))
-	p.Metrics.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "limpet_backup_remote_last_seconds", Help: "Instant of the last remote backup, as Unix time in seconds, or 0.",
-	}, func() float64 {
-		if b := w.status(); b != nil && b.Remote != nil && !b.Remote.Last.IsZero() {
-			return float64(b.Remote.Last.Unix())
-		}
-		return 0
-	}))
+	gauge := func(name, help string, counts func(*api.RemoteBackups) bool) {
+		p.Metrics.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 {
+			if b := w.status(); b != nil && b.Remote != nil && counts(b.Remote) {
+				return float64(max(0, b.Remote.Last.Unix()))
+			}
+			return 0
+		}))
+	}
+	gauge("limpet_backup_last_seconds", "Instant of the last backup, as Unix time in seconds, or 0.",
+		func(*api.RemoteBackups) bool { return true })
+	gauge("limpet_backup_remote_last_seconds", "Instant of the last remote backup, as Unix time in seconds, or 0.",
+		func(b *api.RemoteBackups) bool { return !b.Local })
 	p.Parts.Add("backups", func(ctx context.Context) error {
 		w.run(ctx, func() (api.Backups, error) { return askForBackups(dir) })
 		return nil
@@ -60,11 +56,8 @@ func (w *backupWatch) run(ctx context.Context, ask func() (api.Backups, error)) 
 		if b, err := ask(); err == nil {
 			heard = time.Now()
 			w.latest.Store(&b)
-		} else if last := w.status(); last != nil && time.Since(heard) > backupsSilence {
-			last.Error = "serve does not respond: " + err.Error()
-			if last.Remote != nil {
-				last.Remote.Error = last.Error
-			}
+		} else if last := w.status(); last != nil && last.Remote != nil && time.Since(heard) > backupsSilence {
+			last.Remote.Error = "serve does not respond: " + err.Error()
 			w.latest.Store(last)
 		}
 		if !timer.Tick(ctx, backupsPoll) {
@@ -80,7 +73,6 @@ func (w *backupWatch) status() *api.Backups {
 		return nil
 	}
 	b := *latest
-	b.AgeMS = ageMS(b.Last)
 	if b.Remote != nil {
 		b.Remote = new(*b.Remote)
 		b.Remote.AgeMS = ageMS(b.Remote.Last)

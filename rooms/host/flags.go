@@ -62,8 +62,6 @@ func newFlags(program string, s *settings) *flags.Set {
 		"how long an unresponsive host keeps its rooms before failover")
 	f.Duration(&s.host.KeepRooms, "keep-rooms", 0, 0, 10*365*24*time.Hour,
 		"retention of empty saved rooms, unless their kind sets KeepFor; 0 keeps them forever")
-	f.Duration(&s.host.CopyEvery, "copy-every", time.Hour, 0, 24*time.Hour,
-		"with Redis, time between copies of the rooms in use, for limpet data restore; 0 turns them off")
 	f.Duration(&s.drainTimeout, "drain-deadline", 20*time.Second, 0, time.Hour,
 		"time to migrate rooms or wait out a store outage at shutdown; remaining rooms are saved, or left in "+
 			"shared memory during an outage; 0 migrates none")

@@ -17,6 +17,7 @@ import (
 
 	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 	"github.com/limpet-games/limpet/test/kinds/match"
 	"github.com/limpet-games/limpet/wire"
@@ -77,7 +78,7 @@ func TestStoreMovesToRedis(t *testing.T) {
 	}
 	must(limpet("cheater", "ban", "cheater", "--for", "1h", "--ops", c.Hosts[0].Ops("")))
 	backup, restored := filepath.Join(t.TempDir(), "backup.db"), t.TempDir()
-	must(limpet("backed up", "backup", backup, "--data", data))
+	must(sqlitestore.Backup(t.Context(), data, backup))
 	must(limpet("in use", "copy-store", "--data", data, "--redis", c.RedisURL()))
 	for _, p := range append(c.Gateways, c.Hosts...) { // no process remembers anything
 		p.Signal(syscall.SIGKILL)

@@ -125,13 +125,13 @@ func (d dataTest) edits() {
 // restores repairs a field of all rooms from an export or, if there is a data directory, from a backup.
 func (d dataTest) restores(data string) {
 	d.write("old", d.run(0, `"Gold":"1152921504606846976"`, "data", "export", "profile"))
+	whole, err := os.ReadFile(filepath.Join(d.dir, "old"))
+	d.must(err)
+	d.write("cut", string(whole[:len(whole)*2/3-7]))
 	if data != "" {
 		d.must(os.Remove(filepath.Join(d.dir, "old")))
 		d.run(0, "backed up", "backup", "old", "--data", data)
 	}
-	whole, err := os.ReadFile(filepath.Join(d.dir, "old"))
-	d.must(err)
-	d.write("cut", string(whole[:len(whole)*2/3-7]))
 	d.set("profile/ann", profile.State{Name: "Annie"})
 	d.set("profile/bob", profile.State{Name: "Bobby", Friends: []string{"ann"}})
 	d.must(d.cluster.Create(d.ctx, "profile/new"))

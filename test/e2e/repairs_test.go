@@ -42,7 +42,7 @@ func forMishapsOn(t *testing.T, stores []string, test func(*mishaps)) {
 			m := &mishaps{dataTest: dataTest{T: t, cli: program(t, "cmd/limpet"), dir: t.TempDir()}, want: map[string]*heroState{}}
 			m.write("build", "good")
 			cfg := cluster.Config{Roomd: program(t, "test/programs/mishaps"), Hosts: 2, Gateways: 1,
-				Env: []string{"BUILD_FILE=" + filepath.Join(m.dir, "build"), "LIMPET_MAX_CPU=0"}, Host: []string{"--copy-every", "3s"}}
+				Env: []string{"BUILD_FILE=" + filepath.Join(m.dir, "build"), "LIMPET_MAX_CPU=0"}}
 			if store == "SQLite" {
 				cfg.Data = t.TempDir()
 			}
@@ -246,15 +246,9 @@ func TestRestoreBringsBackRoomsThatAreGone(t *testing.T) {
 	forMishapsOn(t, []string{"SQLite", "Redis"}, func(m *mishaps) {
 		m.play("ann", "bob", "cy", "dee")
 		m.write("export", m.run(0, "", "data", "export", "hero"))
-		sources := []string{"backup", "export"}
-		if m.store[0] == "--data" {
-			m.run(0, "backed up", append([]string{"backup", "backup"}, m.store...)...)
-		} else {
-			m.awaitCopy("hero/cy")
-			sources[0] = time.Now().Format(time.RFC3339Nano)
-		}
+		m.run(0, "backed up", append([]string{"backup", "backup"}, m.store...)...)
 		m.play("late")
-		for _, from := range sources {
+		for _, from := range []string{"backup", "export"} {
 			m.must(m.cluster.Command(m.ctx, "hero/cy", map[string]any{"type": "Play"}, nil))
 			m.run(0, "", "close", "hero/ann")
 			m.run(0, "", "close", "hero/bob")
@@ -262,21 +256,4 @@ func TestRestoreBringsBackRoomsThatAreGone(t *testing.T) {
 			m.repair("--from", from)
 		}
 	})
-}
-
-// awaitCopy keeps a room running until it has a scheduled copy of its current state.
-func (m *mishaps) awaitCopy(room string) {
-	for {
-		var page api.CopiesPage
-		m.run(0, "", "data", "export", room)
-		m.must(m.cluster.Gateways[0].Admin(m.ctx, "/v1/data/copies", api.CopiesOrder{Room: room}, &page))
-		for _, c := range page.Rooms[0].Copies {
-			var s struct{ State heroState }
-			m.must(m.cluster.Gateways[0].Admin(m.ctx, "/v1/data/export", api.ExportOrder{Room: room, Copy: c.Key}, &s))
-			if c.Cause == api.CauseSchedule && reflect.DeepEqual(&s.State, m.want[filepath.Base(room)]) {
-				return
-			}
-		}
-		m.must(cluster.Sleep(m.ctx, 500*time.Millisecond))
-	}
 }

@@ -1,29 +1,23 @@
 // The backups of serve, or of a cluster.
-import { get, post } from './api.js';
-import { act, ask } from './asking.js';
+import { get } from './api.js';
+import { ask } from './asking.js';
 import { $, h, renew } from './dom.js';
 import { edit } from './editor.js';
 import { installation } from './installation.js';
 import { order } from './orders.js';
-import { item, showItems, typed } from './records.js';
-import { bytes, clock, inThisZone, some, time, visible } from './text.js';
+import { item, typed } from './records.js';
+import { clock, inThisZone, some, time, visible } from './text.js';
 
 /**
- * @typedef {{path: string, time: string, bytes: number}} BackupFile
  * @typedef {{running?: boolean, passed?: string, rooms: number, error?: string}} Check
  * @typedef {{to: string, every_ms: number, count: number, last?: string, oldest?: string, error?: string, check?: Check,
- *   host?: string, no_instant?: string}} Remote
- * @typedef {{build: string, build_id: string, data: string, reloading?: boolean, previous?: string, rollback?: {running: boolean, text?: string, error?: string}, files: BackupFile[],
- *   backing_up?: boolean, backups: {every_ms: number, without_rooms?: boolean, error?: string, remote?: Remote}}} Server
+ *   host?: string, local?: boolean, no_instant?: string}} Remote
+ * @typedef {{build: string, build_id: string, data: string, reloading?: boolean, previous?: string, rollback?: {running: boolean, text?: string, error?: string},
+ *   backups: {remote?: Remote}}} Server
  */
 
 /** @param {string | undefined} text */
 const warning = (text) => (text ? h('p', { class: 'note' }, visible(text)) : '');
-
-/** Quotes a word for a shell. @param {string} text */
-const word = (text) => (/^[\w./-]+$/.test(text) ? text : `'${text.replaceAll('\'', '\'\\\'\'')}'`);
-
-const copies = () => h('p', {}, 'With Redis, hosts keep scheduled copies of the rooms. To return one to yesterday, run ', typed('data restore KIND/ROOM --from 1d'));
 
 /** Shows the backups that the hosts of a cluster make. */
 async function showClusterBackups() {
@@ -32,34 +26,30 @@ async function showClusterBackups() {
   const reporting = hosts.filter((host) => host.backups?.remote);
   const remote = (reporting.find((host) => host.backups?.remote?.host === host.name) ?? reporting[0])?.backups?.remote;
   const none = warning('Limpet makes no backups here. Unless you back up the store yourself, start the hosts on Redis with --backup-to.');
-  renew($('backup-state'), h('div', { class: 'stack' }, ...(remote ? describeRemote(remote) : [none]), copies()));
+  renew($('backup-state'), h('div', { class: 'stack' }, ...(remote ? describe(remote) : [none])));
 }
 
 /** @param {Server | null} server null unless this node is the gateway of serve */
 export async function showBackups(server) {
   if (!server) {
-    if (installation.served) renew($('backup-state'), h('p', {}, 'The console of the gateway lists the backups.'), copies());
+    if (installation.served) renew($('backup-state'), h('p', {}, 'The console of the gateway lists the backups.'));
     else await showClusterBackups();
     return;
   }
-  const { every_ms: every, without_rooms: withoutRooms, error, remote } = server.backups;
-  const start = order('Back up now', 'server/backup', '', () => act('The backup has started', () => post('/v1/server/backup', {})));
-  renew($('backup-orders'), server.backing_up ? h('span', { class: 'soft' }, 'Backing up…') : start);
-  const local = every ? `The server writes a backup to its own disk every ${time(every / 1000)}.` : 'Backups to the server\'s own disk are off.';
-  renew($('backup-state'), h('div', { class: 'stack' }, ...describeRemote(remote),
-    h('p', {}, local, withoutRooms ? ' The rooms are in Redis, and not in these files.' : ''), withoutRooms ? copies() : '', warning(error)));
-  showItems($('backups'), server.files, (file) => item(file.time, [bytes(file.bytes)],
-    order('Restore', 'data/import', '', () => restore(file, server.data, Boolean(withoutRooms)))), 'No files yet.');
+  const { remote } = server.backups;
+  const staysHere = !remote || remote.local;
+  renew($('backup-state'), h('div', { class: 'stack' },
+    warning(staysHere ? 'No backup leaves this machine. Set --backup-to, so that the game survives its loss.' : ''),
+    ...(remote ? describe(remote) : []), h('p', {}, 'To make one now that you can carry away, run ', typed('backup DIR'))));
 }
 
-/** @param {Remote | undefined} remote */
-function describeRemote(remote) {
-  if (!remote) return [warning('No backup leaves this machine. Set --backup-to, so that the game survives its loss.')];
+/** @param {Remote} remote */
+function describe(remote) {
   const { to, every_ms: every, count, last, oldest, check, error, host, no_instant: noInstant } = remote;
-  const schedule = h('p', {}, visible(`${host ? `The host ${host}` : 'The server'} sends a backup to ${to} every ${time(every / 1000)}.`));
+  const schedule = h('p', {}, visible(`${host ? `The host ${host}` : 'The server'} writes a backup to ${to} every ${time(every / 1000)}.`));
   if (!last) return [schedule, warning(error), h('p', {}, 'No backup is known there yet.')];
-  const restoring = order('Restore', 'data/import', '', host ? restoreInCluster : restoreRemote);
-  const kept = item(last, [`${some(count, 'remote backup')}, back to ${clock(oldest ?? last)}`], restoring);
+  const restoring = order('Restore', 'data/import', '', host ? restoreInCluster : restoreOnServer);
+  const kept = item(last, [`${some(count, 'backup')}, back to ${clock(oldest ?? last)}`], restoring);
   return [schedule, warning(error), warning(noInstant && `The last backup is not of one instant: ${noInstant}.`),
     check ? describeCheck(check, Boolean(host)) : '', h('ol', { class: 'records' }, kept)];
 }
@@ -75,25 +65,14 @@ async function restoreInCluster() {
   const detail = h('div', { class: 'stack' },
     h('p', {}, 'For one room, or all of a kind, run ', typed('data restore KIND/ROOM --from TIME --backup-to URL --backup-key FILE')),
     h('p', {}, 'If Redis is lost, stop the hosts and run ', typed('restore URL --backup-key FILE --data restored')));
-  await ask({ title: 'Restore from a remote backup', detail });
+  await ask({ title: 'Restore from a backup', detail });
 }
 
-async function restoreRemote() {
+async function restoreOnServer() {
   const detail = h('div', { class: 'stack' }, h('p', {}, 'To list their times, run ', typed('restore --list')),
     h('p', {}, 'For all rooms of a kind, run ', typed('data restore KIND --from TIME')),
     h('p', {}, 'For the whole server, stop it and run ', typed('restore --at TIME')));
   const fields = [{ label: 'or name one room, such as profile/ann' }, { label: 'and an age or a time, such as 10m or 09:20', value: '10m' }];
-  const [room, when] = await ask({ title: 'Restore from a remote backup', ok: 'Review changes', detail, fields }) ?? [];
+  const [room, when] = await ask({ title: 'Restore from a backup', ok: 'Review changes', detail, fields }) ?? [];
   if (room && when.trim()) edit(room.trim(), inThisZone(when));
-}
-
-/** @param {BackupFile} file @param {string} data the server's directory @param {boolean} withoutRooms */
-async function restore(file, data, withoutRooms) {
-  const fromAndTo = `${word(file.path)} --data ${word(data)}`;
-  const whole = h('p', {}, 'For the whole server, stop it and run ', typed(`restore ${fromAndTo}`));
-  const kind = h('p', {}, 'For all rooms of a kind, run ', typed(`data restore KIND --from ${fromAndTo}`));
-  const title = `Restore from ${clock(file.time)}`;
-  const [room] = await ask(withoutRooms ? { title, detail: whole } : {
-    title, ok: 'Review changes', detail: h('div', { class: 'stack' }, kind, whole), fields: [{ label: 'or name one room, such as profile/ann' }] }) ?? [];
-  if (room) edit(room.trim(), file.time);
 }

@@ -57,7 +57,7 @@ export async function editsData(browser, at, demo, shoot) {
   await keepsPlaying();
   await click('From a backup');
   await page.click('#ask-ok');
-  await page.locator('#editor-error', { hasText: 'only the gateway of serve has scheduled backups' }).waitFor();
+  await page.locator('#editor-error', { hasText: 'only the gateway of serve reads backups' }).waitFor();
   await page.click('#editor [data-close]');
 
   await visit(page, `${at}#players?user=${USER}`);

@@ -69,14 +69,16 @@ export async function runsTheGame(page, player, { at, token, operate }) {
   await confirm('Save anyway');
   await playerIs(NAME);
 
+  const inBackup = () => operate('data', 'export', room, '--from', '1ms').catch(() => '');
+  while (!(await inBackup()).includes(NAME)) await page.waitForTimeout(2000);
+  const backedUp = new Date().toISOString();
   await click('Changes', 'nav');
-  await shows('#backups li', 'Restore');
-  await click('Back up now');
-  await page.locator('#backups li').nth(1).waitFor();
+  await shows('#backup-state', 'No backup leaves this machine');
   await operate('data', 'set', room, 'Card.Name', 'Mistake', '--yes');
-  await click('Restore', '#backups');
-  await page.fill('#ask input', room);
-  await confirm(/Restore from.* restore \S+ --data \S+data/s);
+  await click('Restore', '#backup-state');
+  await page.locator('#ask input').first().fill(room);
+  await page.locator('#ask input').last().fill(backedUp);
+  await confirm('restore --at TIME');
   await shows('#editor-changes', NAME);
   await page.click('#editor [data-close]');
 

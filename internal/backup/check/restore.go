@@ -1,4 +1,4 @@
-// Package check proves that a server's remote backups can be restored. [Restore] tries it once, and a [Scheduler] decides
+// Package check proves that a server's backups can be restored. [Restore] tries it once, and a [Scheduler] decides
 // when. [Access] tries a bucket before it is first used.
 package check
 
@@ -35,10 +35,10 @@ func Failure(err error) Result {
 	return r
 }
 
-// Restore restores the newest remote backup of a data directory into the empty directory scratch, and reads all its rooms.
+// Restore restores the newest backup of a data directory into the empty directory scratch, and reads all its rooms.
 // Like an operator who has lost the machine, it uses nothing but the bucket and the key in the server's key file.
 func Restore(ctx context.Context, dir datadir.Dir, scratch string) Result {
-	if _, err := offsite.ReadKey(dir.Path(datadir.BackupKey)); err != nil {
+	if _, err := offsite.ReadKey(dir.Path(datadir.BackupKey)); err != nil && dir.Has(datadir.BackupURL) {
 		return Failure(fmt.Errorf("%w: %w", wrongKey(dir), err))
 	}
 	r, err := offsite.RepositoryOf(dir)
@@ -46,11 +46,11 @@ func Restore(ctx context.Context, dir datadir.Dir, scratch string) Result {
 		return Failure(err)
 	}
 	if r.Bucket == nil {
-		return Failure(errors.New("this server makes no remote backups: see --backup-to"))
+		return Failure(errors.New("this server has made no backups"))
 	}
 	rooms, err := restore(ctx, r, datadir.Dir(scratch))
 	switch {
-	case errors.Is(err, remote.ErrOtherKey):
+	case errors.Is(err, remote.ErrOtherKey) && dir.Has(datadir.BackupURL):
 		return Failure(wrongKey(dir))
 	case err != nil:
 		return Failure(err)

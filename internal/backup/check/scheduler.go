@@ -34,15 +34,15 @@ var afterFailure = retry.Backoff{Initial: 15 * time.Second, Max: 4 * time.Hour}
 // Config configures a Scheduler.
 type Config struct {
 	Dir datadir.Dir
-	Key remote.Key // with which the server encrypts
+	Key remote.Key // with which the server encrypts; zero for the default directory, which has its own
 	Log zerolog.Logger
-	// Backups describes the server's remote backups.
+	// Backups describes the server's backups.
 	Backups func() api.RemoteBackups
 	// Restore runs [Restore] where it does not disturb the game.
 	Restore func(context.Context) Result
 }
 
-// Scheduler checks a server's remote backups after the first one, daily, on request, and when the subject of the last
+// Scheduler checks a server's backups after the first one, daily, on request, and when the subject of the last
 // check has changed. It is safe for concurrent use.
 type Scheduler struct {
 	cfg         Config
@@ -70,7 +70,7 @@ func NewScheduler(cfg Config) *Scheduler {
 		err = json.Unmarshal(text, &s.last)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		cfg.Log.Warn().Err(err).Msg("cannot read when the remote backups were last checked")
+		cfg.Log.Warn().Err(err).Msg("cannot read when the backups were last checked")
 	}
 	if s.last.Subject != s.subject(api.RemoteBackups{}) {
 		s.last = record{}
@@ -144,10 +144,10 @@ func (s *Scheduler) finish(result Result, subject string) {
 	next.Running, next.Ended, next.Subject, next.Error, next.WrongKey = false, time.Now(), subject, result.Error, result.WrongKey
 	if result.Error == "" {
 		next.Passed, next.Rooms, next.failures = next.Ended, result.Rooms, 0
-		s.cfg.Log.Info().Int("rooms", result.Rooms).Msg("the newest remote backup has passed its check")
+		s.cfg.Log.Info().Int("rooms", result.Rooms).Msg("the newest backup has passed its check")
 	} else {
 		next.failures++
-		s.cfg.Log.Error().Str("error", result.Error).Msg("the newest remote backup has failed its check")
+		s.cfg.Log.Error().Str("error", result.Error).Msg("the newest backup has failed its check")
 	}
 	s.mu.Lock()
 	s.last = next
@@ -163,6 +163,9 @@ func (s *Scheduler) finish(result Result, subject string) {
 
 // rescueKey writes previousKeyFile if the key file no longer has the server's key.
 func (s *Scheduler) rescueKey() {
+	if s.cfg.Key == (remote.Key{}) {
+		return
+	}
 	inUse := s.cfg.Key.Text()
 	if saved, err := offsite.ReadKey(s.cfg.Dir.Path(datadir.BackupKey)); err == nil && saved.Text() == inUse {
 		return
@@ -171,6 +174,6 @@ func (s *Scheduler) rescueKey() {
 		return
 	}
 	if err := supervisor.WriteFile(s.cfg.Dir.Path(previousKeyFile), []byte(inUse+"\n")); err != nil {
-		s.cfg.Log.Error().Err(err).Msg("the key of the remote backups was replaced, and cannot be saved")
+		s.cfg.Log.Error().Err(err).Msg("the key of the backups was replaced, and cannot be saved")
 	}
 }

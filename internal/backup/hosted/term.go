@@ -82,7 +82,7 @@ func (t *term) work(ctx context.Context) {
 			return
 		}
 		if ctx.Err() == nil {
-			t.cfg.Log.Error().Err(err).Msg("remote backup failed")
+			t.cfg.Log.Error().Err(err).Msg("backup failed")
 			t.failure.Store(&err)
 		}
 	}
@@ -98,8 +98,8 @@ func (t *term) begin(ctx context.Context) (*service, error) {
 		return nil, err
 	}
 	backups, err := offsite.New(offsite.Config{
-		Dir: cfg.Dir, To: cfg.To, Bucket: cfg.Bucket, Every: cfg.Every, Keep: cfg.Keep, Log: cfg.Log, Settings: cfg.Settings, Build: cfg.Build,
-		Redis: cfg.Store, Server: "the host " + cfg.Node.Name(), Announce: t.announce,
+		Dir: cfg.Dir, To: cfg.To, Bucket: cfg.Bucket, Schedule: offsite.Schedule{Every: cfg.Every, Keep: cfg.Keep}, Log: cfg.Log,
+		Settings: cfg.Settings, Build: cfg.Build, Redis: cfg.Store, Server: "the host " + cfg.Node.Name(), Announce: t.announce,
 	})
 	if err != nil {
 		return nil, err

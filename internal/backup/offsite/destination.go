@@ -1,4 +1,4 @@
-// Package offsite connects the data directory of a server with its remote backups: it keeps their destination and their key,
+// Package offsite connects the data directory of a server with its backups: it keeps their destination and their key,
 // and decides what they include.
 package offsite
 
@@ -21,7 +21,7 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/atomicfile"
 )
 
-// Destination is where remote backups go: an absolute path, or the URL of a bucket with its credentials. "" is nowhere.
+// Destination is where backups go: an absolute path, or the URL of a bucket with its credentials. "" is nowhere.
 type Destination string
 
 // ParseDestination parses a value of --backup-to.
@@ -104,12 +104,25 @@ const probeTimeout = 5 * time.Second
 // Check returns an error if the server in dir must not start with this destination. A new server, which has no data, must
 // not start beside its backups, where players would begin anew. If the bucket does not respond, it starts, and reports that.
 func (d Destination) Check(ctx context.Context, dir datadir.Dir, isNew bool) error {
-	if inside, err := filepath.Rel(string(dir), string(d)); err == nil && filepath.IsLocal(inside) {
+	if d.HasOwnKey() && !d.isWithin(dir) {
+		return fmt.Errorf("%s has backups that were made to be carried: give --backup-to another path", d)
+	}
+	if d.isWithin(dir) {
 		return errors.New("--backup-to is within the data directory, and would be lost with it")
 	}
 	if !isNew {
 		return nil
 	}
+	return d.CheckEmpty(ctx)
+}
+
+func (d Destination) isWithin(dir datadir.Dir) bool {
+	inside, err := filepath.Rel(string(dir), string(d))
+	return err == nil && filepath.IsLocal(inside)
+}
+
+// CheckEmpty is the part of Check for a new server.
+func (d Destination) CheckEmpty(ctx context.Context) error {
 	b, err := d.Open()
 	if err != nil {
 		return err

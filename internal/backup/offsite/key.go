@@ -1,6 +1,7 @@
 package offsite
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -37,16 +38,32 @@ func LoadKey(textOrPath string) (remote.Key, error) {
 	return ReadKey(textOrPath)
 }
 
-// RepositoryOf returns the remote backups of a data directory. Its Bucket is nil if there are none.
-func RepositoryOf(dir datadir.Dir) (r remote.Repository, err error) {
-	to, err := LastDestination(dir)
-	if err != nil || to == "" {
-		return r, err
+// RepositoryOf returns the backups that the server with a data directory has last made. Its Bucket is nil if there are none.
+func RepositoryOf(dir datadir.Dir) (remote.Repository, error) {
+	switch to, err := LastDestination(dir); {
+	case err != nil:
+		return remote.Repository{}, err
+	case to != "":
+		return to.Repository(dir.Path(datadir.BackupKey))
+	case DefaultOf(dir).HasOwnKey():
+		return DefaultOf(dir).Repository("")
 	}
-	if r.Key, err = ReadKey(dir.Path(datadir.BackupKey)); err != nil {
-		return r, err
+	return remote.Repository{}, nil
+}
+
+// Repository opens the backups in d with a value of --backup-key, which a directory with its own key does not need.
+func (d Destination) Repository(key string) (r remote.Repository, err error) {
+	switch {
+	case d.HasOwnKey():
+		r.Key, err = ReadKey(d.OwnKey())
+	case key == "":
+		err = errors.New("these backups are encrypted: set --backup-key")
+	default:
+		r.Key, err = LoadKey(key)
 	}
-	r.Bucket, err = to.Open()
+	if err == nil {
+		r.Bucket, err = d.Open()
+	}
 	return r, err
 }
 

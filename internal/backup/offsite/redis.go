@@ -6,6 +6,9 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/rs/zerolog"
+
+	"github.com/limpet-games/limpet/internal/backup/mirror"
 	"github.com/limpet-games/limpet/internal/backup/remote"
 	"github.com/limpet-games/limpet/internal/ops/access"
 	"github.com/limpet-games/limpet/internal/ops/deletion"
@@ -30,14 +33,30 @@ const (
 	mirrorDir = datadir.Remote + "/mirror"
 )
 
+func newMirror(from Redis, dir string, log zerolog.Logger) *mirror.Mirror {
+	return mirror.New(mirror.Config{From: from, Dir: dir, Omit: storedump.Part{Kind: storedump.TablePart, Name: StateTable}, Log: log})
+}
+
 // redisLasting provides the bans and the records of deleted users in Redis.
 type redisLasting struct {
 	store     Redis
 	deletions []byte // the last records
 }
 
-// files reads them. First it gives Redis those records back that it has lost, as by a restore.
+// files returns none without Redis.
 func (r *redisLasting) files(ctx context.Context) ([]remote.File, error) {
+	if r.store == nil {
+		return nil, nil
+	}
+	files, err := r.read(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("copy from Redis: %w", err)
+	}
+	return files, nil
+}
+
+// read first gives Redis those records back that it has lost, as by a restore.
+func (r *redisLasting) read(ctx context.Context) ([]remote.File, error) {
 	if _, err := deletion.Merge(ctx, r.store, r.deletions); err != nil {
 		return nil, err
 	}

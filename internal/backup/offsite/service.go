@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -17,26 +17,28 @@ import (
 	"github.com/limpet-games/limpet/internal/backup/mirror"
 	"github.com/limpet-games/limpet/internal/backup/remote"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/storedump"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 )
 
-// BuildFile is the executable in a remote backup, beside the secrets, the certificates and the settings.
+// BuildFile is the executable in a backup, beside the secrets, the certificates and the settings.
 const BuildFile = "build"
 
 // Config configures a Service.
 type Config struct {
-	Dir         datadir.Dir
-	To          Destination
-	Every, Keep time.Duration // of the scheduled backups
-	Log         zerolog.Logger
+	Schedule
+	Dir datadir.Dir
+	To  Destination // "" for the default directory
+	Log zerolog.Logger
 	// Settings returns the files of [datadir.RestoredSettings].
 	Settings func() ([]remote.File, error)
 	// Build returns the ID and the executable of the current build.
 	Build func() (id, path string)
 	// Redis is nil if the rooms are in the embedded store.
 	Redis Redis
+	// Disk returns the size and the free space of the file system with a directory. The default directory and WithSpace need it.
+	Disk func(dir string) (size, free int64, err error)
 
 	// These are optional, and for the hosts of a cluster. See [remote.Config].
 	Server   string
@@ -44,9 +46,10 @@ type Config struct {
 	Bucket   bucket.Bucket // To, if it is open already
 }
 
-// Service makes the remote backups of a server.
+// Service makes the backups of a server.
 type Service struct {
 	cfg      Config
+	store    string // the directory of the embedded store, or of the mirror
 	uploader *remote.Uploader
 	mirror   *mirror.Mirror // nil with the embedded store
 	lasting  redisLasting
@@ -55,38 +58,39 @@ type Service struct {
 // New records the destination in the data directory, and generates the key if there is none.
 func New(cfg Config) (*Service, error) {
 	dir := cfg.Dir
-	if err := cfg.To.Prepare(dir); err != nil {
-		return nil, err
-	}
-	repository, err := RepositoryOf(dir)
-	if err != nil {
-		return nil, err
-	}
-	repository.Bucket = cmp.Or(cfg.Bucket, repository.Bucket)
-	s := &Service{cfg: cfg, lasting: redisLasting{store: cfg.Redis}}
+	s := &Service{cfg: cfg, store: dir.Path(datadir.Store), lasting: redisLasting{store: cfg.Redis}}
 	uploads := remote.Config{
-		Repository: repository, Dir: dir.Path(datadir.Remote), Store: dir.Path(datadir.Store), Every: Interval(cfg.Every), Keep: cfg.Keep,
+		Dir: dir.Path(datadir.Remote), Every: Interval(cfg.Every), Keep: cfg.Keep,
 		Log: cfg.Log, Server: cmp.Or(cfg.Server, ServerName(dir)), Files: s.files, Announce: cfg.Announce,
 	}
+	use := s.useDestination
+	if cfg.To == "" {
+		use = s.useDefault
+	}
+	if err := use(&uploads); err != nil {
+		return nil, err
+	}
 	if cfg.Redis != nil {
-		s.mirror = mirror.New(mirror.Config{
-			From: cfg.Redis, Dir: dir.Path(mirrorDir), Omit: storedump.Part{Kind: storedump.TablePart, Name: StateTable}, Log: cfg.Log,
-		})
-		uploads.Store, uploads.Redis, uploads.Refresh = dir.Path(mirrorDir), cfg.Redis, s.mirror.Refresh
+		s.store = dir.Path(mirrorDir)
+		s.mirror = newMirror(cfg.Redis, s.store, cfg.Log)
+		uploads.Redis, uploads.Refresh = cfg.Redis, s.mirror.Refresh
 		if cfg.Announce == nil {
 			uploads.Announce = func(ctx context.Context, _ remote.Standing) error { return recordIdentity(ctx, cfg.Redis, dir) }
 		}
 	}
+	uploads.Store = s.store
 	s.uploader = remote.NewUploader(uploads)
 	return s, nil
 }
 
-// Interval returns the time between remote backups for a value of --backup-every.
-func Interval(every time.Duration) time.Duration {
-	if every == 0 {
-		return remote.Interval
+// useDestination directs the uploads to --backup-to.
+func (s *Service) useDestination(uploads *remote.Config) (err error) {
+	if err := s.cfg.To.Prepare(s.cfg.Dir); err != nil {
+		return err
 	}
-	return min(remote.Interval, max(every, time.Second))
+	uploads.Repository, err = RepositoryOf(s.cfg.Dir)
+	uploads.Bucket = cmp.Or(s.cfg.Bucket, uploads.Bucket)
+	return err
 }
 
 // Run makes backups until ctx is done, and then a last one.
@@ -99,18 +103,23 @@ func (s *Service) Run(ctx context.Context) {
 			s.mirror.Close()
 		}
 	}()
-	<-ctx.Done()
+	for retry.Sleep(ctx, min(sweepInterval, s.cfg.Keep)) {
+		if err := s.sweep(ctx); err != nil {
+			s.cfg.Log.Error().Err(err).Msg("cannot remove expired backups from the data directory")
+		}
+	}
 	select {
 	case <-done:
 	case <-time.After(remote.StopTimeout + time.Second): // a call to a network file system cannot be canceled
-		s.cfg.Log.Error().Msg("the last remote backup has not finished")
+		s.cfg.Log.Error().Msg("the last backup has not finished")
 	}
 }
 
 // Status describes the backups. It is safe for concurrent use.
 func (s *Service) Status() api.RemoteBackups {
 	status := s.uploader.Status()
-	status.KeyUnsaved = KeyUnsaved(s.cfg.Dir)
+	status.Local = s.cfg.To == ""
+	status.KeyUnsaved = !status.Local && KeyUnsaved(s.cfg.Dir)
 	return status
 }
 
@@ -125,42 +134,44 @@ func (s *Service) files(ctx context.Context) ([]remote.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = backup.EachSecret(os.DirFS(string(s.cfg.Dir)), func(name string) error {
-		data, err := os.ReadFile(s.cfg.Dir.Path(name))
-		if err == nil && name != datadir.BackupURL { // a restore is given its own
+	secrets, err := secretsIn(os.DirFS(string(s.cfg.Dir)))
+	if err != nil {
+		return nil, err
+	}
+	lasting, err := s.lasting.files(ctx)
+	id, executable := s.cfg.Build()
+	build := buildFile(id, func() (*os.File, error) { return os.Open(executable) })
+	build.Background = true
+	return slices.Concat(files, secrets, lasting, []remote.File{build}), err
+}
+
+// secretsIn returns the secrets and certificates of a data directory. It omits the destination, because a restore is given its own.
+func secretsIn(dir fs.FS) (files []remote.File, err error) {
+	err = backup.EachSecret(dir, func(name string) error {
+		data, err := fs.ReadFile(dir, name)
+		if err == nil && name != datadir.BackupURL {
 			files = append(files, remote.FileOf(name, data))
 		}
 		return err
 	})
-	if err != nil {
-		return nil, err
-	}
-	id, executable := s.cfg.Build()
-	write := func(w io.Writer) error { return sendFile(w, executable) }
-	files = append(files, remote.File{Name: BuildFile, Version: id, Write: write, Background: true})
-	if s.cfg.Redis == nil {
-		return files, nil
-	}
-	lasting, err := s.lasting.files(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("copy from Redis: %w", err)
-	}
-	return append(files, lasting...), nil
+	return files, err
 }
 
-func sendFile(w io.Writer, path string) error {
-	file, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(w, file)
-	return errors.Join(err, file.Close())
+func buildFile(id string, open func() (*os.File, error)) remote.File {
+	return remote.File{Name: BuildFile, Version: id, Write: func(w io.Writer) error {
+		file, err := open()
+		if err != nil {
+			return err
+		}
+		_, err = io.Copy(w, file)
+		return errors.Join(err, file.Close())
+	}}
 }
 
-// End removes what a Service has set up in an earlier run, except for the key and the claim.
+// End removes what a Service has set up in an earlier run, except for the backups, the key and the claim.
 func End(ctx context.Context, dir datadir.Dir) error {
 	if err := sqlitestore.RemoveChangeLog(ctx, dir.Path(datadir.Store)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return errors.Join(os.RemoveAll(dir.Path(mirrorDir)), os.Remove(dir.Path(datadir.BackupURL)))
+	return os.RemoveAll(dir.Path(mirrorDir))
 }

@@ -2,6 +2,7 @@ package offsite
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/backup"
@@ -16,32 +17,27 @@ const RoomsFile = sqlitestore.FileName
 // LookupTimeout limits how long a command that can do without the bucket waits for it.
 const LookupTimeout = 30 * time.Second
 
-// List implements [backup.Remote].
+// List returns the backups of a data directory: those in its bucket, in its default directory and in its archives. With an
+// error, it still returns those that it has found.
 func List(ctx context.Context, dir datadir.Dir) ([]backup.Backup, error) {
-	r, err := RepositoryOf(dir)
-	if err != nil || r.Bucket == nil {
-		return nil, err
+	all, failure := backup.Archives(dir)
+	add := func(more []backup.Backup, err error) { all, failure = append(all, more...), errors.Join(failure, err) }
+	if local := DefaultOf(dir); local.HasOwnKey() {
+		add(local.List(ctx, ""))
 	}
-	return listIn(ctx, r)
+	to, err := LastDestination(dir)
+	if add(nil, err); to != "" {
+		add(to.List(ctx, dir.Path(datadir.BackupKey)))
+	}
+	return all, failure
 }
 
-// ListAt implements [backup.Bucket].
-func ListAt(ctx context.Context, to, key string) ([]backup.Backup, error) {
-	destination, err := ParseDestination(to)
+// List returns the backups in d, oldest first. key is as for Repository.
+func (d Destination) List(ctx context.Context, key string) (all []backup.Backup, err error) {
+	r, err := d.Repository(key)
 	if err != nil {
 		return nil, err
 	}
-	var r remote.Repository
-	if r.Key, err = LoadKey(key); err != nil {
-		return nil, err
-	}
-	if r.Bucket, err = destination.Open(); err != nil {
-		return nil, err
-	}
-	return listIn(ctx, r)
-}
-
-func listIn(ctx context.Context, r remote.Repository) (all []backup.Backup, err error) {
 	ctx, cancel := context.WithTimeout(ctx, LookupTimeout)
 	defer cancel()
 	ids, err := remote.List(ctx, r.Bucket)
@@ -50,7 +46,7 @@ func listIn(ctx context.Context, r remote.Repository) (all []backup.Backup, err 
 	}
 	for _, id := range ids {
 		fetch := func(ctx context.Context, dir string) (time.Time, error) { return fetchRooms(ctx, r, id, dir) }
-		all = append(all, backup.Backup{Time: id.Time, Fetch: fetch})
+		all = append(all, backup.Backup{Time: id.Time, Place: r.Bucket.String(), Fetch: fetch})
 	}
 	return all, nil
 }

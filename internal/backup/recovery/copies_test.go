@@ -17,12 +17,12 @@ import (
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 )
 
-var seeds = flag.Int("seeds", 4, "runs of TestCopyNeverHarmsItsOriginal; 12 cover each way to copy with each fate of the original")
+var seeds = flag.Int("seeds", 5, "runs of TestCopyNeverHarmsItsOriginal; 15 cover each way to copy with each fate of the original")
 
 func upTo(r *rand.Rand, d time.Duration) time.Duration { return time.Duration(r.Int64N(int64(d))) }
 
 func TestCopyNeverHarmsItsOriginal(t *testing.T) {
-	ways := []string{"latest", "time", "file", "folder"}
+	ways := []string{"latest", "time", "file", "folder", "carried"}
 	fates := []func(original, duplicate *server, r *rand.Rand){originalRuns, originalIsHeldUp, originalIsLostAndReturns}
 	for seed := range *seeds {
 		way, fate := ways[seed%len(ways)], fates[seed%len(fates)]
@@ -56,7 +56,7 @@ func TestCopyNeverHarmsItsOriginal(t *testing.T) {
 				original.operate(r)
 				lasting = original.lasting()
 				original.stop()
-				original.restore(original, earlier[[]string{"time", "file"}[r.IntN(2)]])
+				original.restore(original, earlier[[]string{"time", "file", "carried"}[r.IntN(3)]])
 				original.start()
 				original.has(lasting)
 				original.does(speaks)
@@ -122,8 +122,8 @@ func TestRestoreWithoutABucketKeepsSecretsAndBans(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newOriginal(t)
 		s.stop()
-		must(t, offsite.End(t.Context(), s.dir))
-		earlier := s.now()["file"]
+		must(t, os.Remove(s.dir.Path(datadir.BackupURL)))
+		earlier := s.now()["carried"]
 		s.operate(rand.New(rand.NewPCG(1, 0)))
 		lasting := s.lasting()
 		s.restore(s, earlier)

@@ -44,6 +44,10 @@ func (p *Plan) download(ctx context.Context) error {
 	if p.req.Dir != datadir.System(p.req.Game) {
 		p.adviseOnServe("Pass --data %s to install or serve, so that it uses the restored data.", p.req.Dir)
 	}
+	if p.isCarried {
+		p.Backup = remote.ID{} // it means nothing in the server's bucket
+		return errors.Join(os.MkdirAll(p.staging.Path(datadir.Secrets), 0o700), p.keepDestination())
+	}
 	if err := supervisor.WriteFile(p.staging.Path(datadir.BackupURL), []byte(p.source.from+"\n")); err != nil {
 		return err
 	}
@@ -66,7 +70,7 @@ func (p *Plan) hasRun() bool { return p.req.Dir.Has(datadir.StateFile) }
 // unpackBuild downloads the backup's build, unless it is this executable. The data is worth restoring without it.
 func (p *Plan) unpackBuild(ctx context.Context, m remote.Manifest) error {
 	version := cmp.Or(m.Files[offsite.BuildFile].Version, m.Pending[offsite.BuildFile])
-	if p.req.Build == version {
+	if p.req.Build == version || version == "" {
 		if !p.hasRun() {
 			p.adviseOnServe("Start the server with %s install, or with serve.", p.req.Command)
 		}

@@ -18,7 +18,6 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/limpet-games/limpet/internal/backup"
 	"github.com/limpet-games/limpet/internal/backup/offsite"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 )
@@ -67,10 +66,9 @@ func dataWith(t *testing.T, key string) datadir.Dir {
 }
 
 func TestRestoreKeepsWhatItReplaces(t *testing.T) {
-	var file bytes.Buffer
-	must(t, backup.Write(t.Context(), datadir.Found{Dir: dataWith(t, "saved"), State: datadir.State{Redis: true}}, "", &file))
+	file := archiveOf(t, dataWith(t, "saved"))
 	dir := dataWith(t, "later")
-	said, err := restore(t, Request{Dir: dir, File: fileOf(file.Bytes())})
+	said, err := restore(t, Request{Dir: dir, File: fileOf(file)})
 	must(t, err)
 	if !strings.Contains(said, "--redis") {
 		t.Errorf("no word of the missing rooms in %q", said)
@@ -123,41 +121,14 @@ func TestBadBackupChangesNothing(t *testing.T) {
 	}
 }
 
-func TestBackupReplacesOnlyBackups(t *testing.T) {
-	found := datadir.Found{Dir: dataWith(t, "key"), State: datadir.State{Redis: true}}
-	name := filepath.Join(t.TempDir(), "backup")
-	must(t, errors.Join(backup.WriteFile(t.Context(), found, name), backup.WriteFile(t.Context(), found, name)))
-	if info, err := os.Stat(name); err != nil || info.Mode().Perm() != 0o600 {
-		t.Errorf("the backup: %v, %v", info, err)
-	}
-	if err := backup.WriteFile(t.Context(), found, found.Dir.Path(datadir.ClusterKey)); err == nil {
-		t.Error("another file was overwritten")
-	}
-}
-
-func TestBackupFilesLackTheCredentialsOfTheBucket(t *testing.T) {
-	dir, unpacked := dataWith(t, "key"), datadir.Dir(t.TempDir())
-	to, err := offsite.ParseDestination("s3://hidden:hidden/@games/a?endpoint=http://127.0.0.1:1&token=hidden")
-	must(t, err)
-	must(t, to.Prepare(dir))
-	var file bytes.Buffer
-	must(t, backup.Write(t.Context(), datadir.Found{Dir: dir, State: datadir.State{Redis: true}}, "", &file))
-	_, err = backup.Unpack(t.Context(), &file, unpacked)
-	must(t, err)
-	if got, err := offsite.LastDestination(unpacked); !strings.HasPrefix(string(got), "s3://games/a?") || strings.Contains(string(got), "hidden") {
-		t.Errorf("got %q, %v", got, err)
-	}
-}
-
 func TestServerDoesNotStartAfterAFailedRestore(t *testing.T) {
-	var file bytes.Buffer
-	must(t, backup.Write(t.Context(), datadir.Found{Dir: dataWith(t, "key"), State: datadir.State{Redis: true}}, "", &file))
-	for name, r := range map[string]Request{"truncated": {File: fileOf(file.Bytes()[:40])}, "no backups": {From: t.TempDir()}} {
+	file := archiveOf(t, dataWith(t, "key"))
+	for name, r := range map[string]Request{"truncated": {File: fileOf(file[:40])}, "no backups": {From: t.TempDir()}} {
 		r.Dir = datadir.Dir(t.TempDir())
 		if _, err := restore(t, r); err == nil || CheckFinished(r.Dir) == nil {
 			t.Errorf("%s: the server may start after %v", name, err)
 		}
-		_, err := restore(t, Request{Dir: r.Dir, File: fileOf(file.Bytes())})
+		_, err := restore(t, Request{Dir: r.Dir, File: fileOf(file)})
 		must(t, errors.Join(err, CheckFinished(r.Dir)))
 	}
 }

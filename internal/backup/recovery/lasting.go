@@ -44,7 +44,7 @@ func (p *Plan) readLater(ctx context.Context) (bySameServer, head remote.Last) {
 
 // findBucket lists the remote backups that a backup file names, if any.
 func (p *Plan) findBucket(ctx context.Context) error {
-	if p.req.File == nil {
+	if !p.isCarried {
 		return nil
 	}
 	r, err := offsite.RepositoryOf(p.staging)
@@ -128,7 +128,7 @@ func (p *Plan) addFromOtherServer(ctx context.Context, store snapshot.Tables, l 
 
 // isLater reports whether a remote backup was made after the restored one.
 func (p *Plan) isLater(last remote.Last) bool {
-	if p.req.File == nil {
+	if !p.isCarried {
 		return last.ID.String() > p.Backup.String()
 	}
 	// A file that names no bucket has no time. The bucket is then that of the replaced data.

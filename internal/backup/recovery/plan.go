@@ -17,6 +17,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/backup"
 	"github.com/limpet-games/limpet/internal/backup/bucket"
+	"github.com/limpet-games/limpet/internal/backup/offsite"
 	"github.com/limpet-games/limpet/internal/backup/remote"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 )
@@ -52,6 +53,8 @@ type Plan struct {
 	before  remote.Standing // of the server whose data is replaced
 	// forHosts is set if the hosts of a cluster will run on the result. They need only its copy of Redis.
 	forHosts bool
+	// isCarried is set for a file, and for a directory with its own key. The restored server does not back up to those.
+	isCarried bool
 }
 
 // origin says who has made a backup, and when.
@@ -68,7 +71,7 @@ type Report struct {
 
 // NewPlan chooses the backup. It changes no data, but marks a directory without rooms until a plan has been applied.
 func NewPlan(ctx context.Context, r Request) (_ *Plan, err error) {
-	p := &Plan{req: r, staging: datadir.Dir(r.Dir.Path(datadir.Restoring))}
+	p := &Plan{req: r, staging: datadir.Dir(r.Dir.Path(datadir.Restoring)), isCarried: r.File != nil}
 	if err := p.begin(); err != nil {
 		return nil, err
 	}
@@ -78,10 +81,10 @@ func NewPlan(ctx context.Context, r Request) (_ *Plan, err error) {
 	if p.source, err = openSource(ctx, r); err != nil {
 		return nil, err
 	}
-	if p.source.Key, err = r.readKey(); err != nil {
+	if p.source.Key, err = r.readKey(p.source.from); err != nil {
 		return nil, err
 	}
-	p.Bucket = p.source.Bucket
+	p.Bucket, p.isCarried = p.source.Bucket, p.source.from.HasOwnKey()
 	p.Backup, err = p.source.choose(r.At)
 	return p, err
 }
@@ -140,7 +143,7 @@ func (p *Plan) adapt(ctx context.Context) error {
 	if err := p.keepSecrets(ctx, own, head); err != nil {
 		return err
 	}
-	if p.req.File == nil {
+	if p.staging.Has(offsite.SettingsFile) {
 		if err := p.adaptSettings(); err != nil {
 			return err
 		}

@@ -23,7 +23,7 @@ func (p *Plan) replacesOwnData() bool {
 		return false
 	case p.made.identity != "" && p.made.identity == remote.IdentityOf(dir):
 		return true
-	case p.req.File == nil:
+	case !p.isCarried:
 		return p.before.Holds(p.source.head())
 	default:
 		return p.before.Role() == remote.Original && backup.Related(dir, p.staging)
@@ -39,7 +39,7 @@ func (p *Plan) assignRole(own bool) error {
 			return err
 		}
 	}
-	keepsItsBucket := p.req.File != nil && (own || p.req.Dir.Has(datadir.BackupURL))
+	keepsItsBucket := p.isCarried && (own || p.req.Dir.Has(datadir.BackupURL))
 	switch {
 	case p.req.TestCopy:
 		p.notes.Addf("This is a test copy, and stays one: it writes to no bucket, and sends no alert or heartbeat.")
@@ -79,8 +79,10 @@ func (p *Plan) adaptSettings() error {
 			s.Set(flag, "")
 		}
 		p.notes.Addf("serve and install now default to the backup's settings, but listen on 127.0.0.1:8080, and use the embedded store.")
-	case sameKey && p.hasRun() && !wasCopy:
+	case (sameKey || p.isCarried) && p.hasRun() && !wasCopy:
 		return os.RemoveAll(p.staging.Path(datadir.RestoredSettings))
+	case p.isCarried:
+		p.adviseOnServe("serve and install now default to the backup's settings, except for --backup-to.")
 	default:
 		s.Set("backup-to", string(p.source.from))
 		p.adviseOnServe("serve and install now default to the backup's settings, and go on backing up to %s.", p.source.Bucket)

@@ -33,7 +33,7 @@ func (p *Plan) keepSecrets(ctx context.Context, own bool, head remote.Last) erro
 		p.notes.Addf("Tokens and other secrets that were replaced since the backup stay replaced. The backup's are in %s.",
 			p.req.Dir.Path(datadir.EarlierSecrets))
 	}
-	knowsLatest := own || (p.source.Bucket != nil && !p.hasRun())
+	knowsLatest := own || (p.source.Bucket != nil && !p.source.from.HasOwnKey() && !p.hasRun())
 	if !knowsLatest && !p.req.TestCopy {
 		p.notes.Addf("The tokens and other secrets are from a backup. If you have revoked one since, or banned a user, do so again.")
 	}
@@ -48,10 +48,10 @@ func (p *Plan) takeSecretsOfHead(ctx context.Context, head remote.Last) error {
 		p.notes.Addf("Tokens and other secrets that you have revoked may be back, because the newest backup is unreadable: %v", err)
 		return nil
 	}
-	if p.req.File != nil && !backup.Related(later, p.staging) {
+	if p.isCarried && !backup.Related(later, p.staging) {
 		return nil
 	}
-	if err := p.takeSecrets(later); err != nil || p.req.File != nil {
+	if err := p.takeSecrets(later); err != nil || p.isCarried {
 		return err
 	}
 	then, thenErr := offsite.ReadSettings(p.staging)
@@ -74,7 +74,7 @@ func (p *Plan) takeSecretsOfHead(ctx context.Context, head remote.Last) error {
 
 // takeSecrets takes the secrets and certificates of a directory, and names the secrets that only the backup has.
 func (p *Plan) takeSecrets(from datadir.Dir) error {
-	root, err := os.OpenRoot(string(from)) // see backup.Write
+	root, err := os.OpenRoot(string(from)) // root must not follow the links of the server's user
 	if err != nil {
 		return err
 	}
@@ -129,7 +129,7 @@ func (p *Plan) keepDestination() error {
 	if !p.req.Dir.Has(datadir.BackupKey) || p.replacesTestCopy() {
 		return nil
 	}
-	root, err := os.OpenRoot(string(p.req.Dir)) // see backup.Write
+	root, err := os.OpenRoot(string(p.req.Dir)) // root must not follow the links of the server's user
 	if err != nil {
 		return err
 	}

@@ -3,7 +3,7 @@
 package recovery
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -56,7 +56,7 @@ func (s *server) start() {
 	must(s.t, offsite.EnsureIdentity(s.dir))
 	var err error
 	s.service, err = offsite.New(offsite.Config{
-		Dir: s.dir, To: offsite.Destination(s.bucket), Keep: 24 * time.Hour, Log: zerolog.Nop(),
+		Dir: s.dir, To: offsite.Destination(s.bucket), Schedule: offsite.Schedule{Keep: 24 * time.Hour}, Log: zerolog.Nop(),
 		Build: func() (string, string) { return "v1", os.DevNull },
 		Settings: func() ([]remote.File, error) {
 			text := `{"game":"game","variables":["LIMPET_HEARTBEAT_URL=http://127.0.0.1/beat","LIMPET_DOMAIN=play.example"]}`
@@ -74,7 +74,7 @@ func (s *server) start() {
 // restore restores a backup of another server or of itself, and returns the notes.
 func (s *server) restore(of *server, r Request) string {
 	s.t.Helper()
-	r.Dir, r.From, r.Key = s.dir, of.bucket, of.dir.Path(datadir.BackupKey)
+	r.Dir, r.From, r.Key = s.dir, cmp.Or(r.From, of.bucket), of.dir.Path(datadir.BackupKey)
 	notes, err := restore(s.t, r)
 	must(s.t, err)
 	return notes
@@ -82,9 +82,9 @@ func (s *server) restore(of *server, r Request) string {
 
 // now returns the requests that return to this moment, by their sources.
 func (s *server) now() map[string]Request {
-	var file bytes.Buffer
-	must(s.t, backup.Write(s.t.Context(), datadir.Found{Dir: s.dir}, "", &file))
-	return map[string]Request{"file": {File: fileOf(file.Bytes())}, "time": {At: time.Now()}}
+	carried := s.t.TempDir()
+	must(s.t, offsite.Export(s.t.Context(), offsite.Destination(carried), offsite.ExportConfig{Dir: s.dir, Store: s.dir.Path(datadir.Store)}))
+	return map[string]Request{"file": {File: fileOf(archiveOf(s.t, s.dir))}, "carried": {From: carried}, "time": {At: time.Now()}}
 }
 
 func (s *server) tables(use func(snapshot.Tables) error) {

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/backup/bucket"
 	"github.com/limpet-games/limpet/internal/backup/offsite"
 	"github.com/limpet-games/limpet/internal/backup/remote"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
@@ -31,6 +30,9 @@ func openSource(ctx context.Context, r Request) (s source, err error) {
 	if err != nil {
 		return s, err
 	}
+	if s.from == "" && offsite.DefaultOf(r.Dir).HasOwnKey() {
+		s.from = offsite.DefaultOf(r.Dir)
+	}
 	if s.from == "" {
 		return s, errors.New("name the bucket or directory with the backups, as it was given to --backup-to")
 	}
@@ -38,7 +40,7 @@ func openSource(ctx context.Context, r Request) (s source, err error) {
 		return s, err
 	}
 	if s.backups, err = remote.List(ctx, s.Bucket); err == nil && len(s.backups) == 0 {
-		err = fmt.Errorf("%s has no remote backups: name it as it was given to --backup-to, or name a file of limpet backup", s.Bucket)
+		err = fmt.Errorf("%s has no backups: name it as it was given to --backup-to or to limpet backup", s.Bucket)
 	}
 	return s, err
 }
@@ -63,13 +65,15 @@ func (s source) choose(at time.Time) (remote.ID, error) {
 	return id, nil
 }
 
-func (r Request) readKey() (remote.Key, error) {
+func (r Request) readKey(from offsite.Destination) (remote.Key, error) {
 	switch {
+	case from.HasOwnKey():
+		return offsite.ReadKey(from.OwnKey())
 	case r.Key != "":
 		return offsite.LoadKey(r.Key)
 	case !r.Dir.Has(datadir.BackupKey):
 		return remote.Key{}, errors.New("remote backups are encrypted: set --backup-key to the key that limpet backup --print-key " +
-			"has shown, which is also " + datadir.BackupKey + " in the server's data directory and in its backup files")
+			"has shown, which is also " + datadir.BackupKey + " in the server's data directory")
 	}
 	return offsite.ReadKey(r.Dir.Path(datadir.BackupKey))
 }
@@ -105,7 +109,7 @@ func List(ctx context.Context, r Request) (all []Listed, err error) {
 	var server string
 	for i, id := range s.backups {
 		if i == 0 || id.Generation != s.backups[i-1].Generation {
-			server = r.serverOf(ctx, s.Bucket, id)
+			server = r.serverOf(ctx, s, id)
 		}
 		all = append(all, Listed{id, server})
 	}
@@ -113,12 +117,12 @@ func List(ctx context.Context, r Request) (all []Listed, err error) {
 }
 
 // serverOf names the maker of a backup, or says why it cannot.
-func (r Request) serverOf(ctx context.Context, b bucket.Bucket, id remote.ID) string {
-	key, err := r.readKey()
+func (r Request) serverOf(ctx context.Context, s source, id remote.ID) string {
+	key, err := r.readKey(s.from)
 	if err != nil {
 		return fmt.Sprintf("server %d (its name needs a valid --backup-key)", id.Generation)
 	}
-	m, err := remote.Repository{Bucket: b, Key: key}.Manifest(ctx, id)
+	m, err := remote.Repository{Bucket: s.Bucket, Key: key}.Manifest(ctx, id)
 	if err != nil {
 		return fmt.Sprintf("server %d (its name is unreadable)", id.Generation)
 	}

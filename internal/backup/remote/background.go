@@ -48,7 +48,7 @@ func (a *attempt) collectSent() {
 	sent, err := a.sending.result, a.sending.err
 	a.sending = nil
 	if err != nil {
-		a.cfg.Log.Error().Err(err).Str("file", sent.Name).Msg("remote backups go on without a file")
+		a.cfg.Log.Error().Err(err).Str("file", sent.Name).Msg("backups go on without a file")
 		a.update(func() { a.sendErr = fmt.Errorf("back up %s: %w", sent.Name, err) })
 		return
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"math"
 	"os"
 	"path"
 	"path/filepath"
@@ -21,22 +22,25 @@ const objectsPerBackup = 500
 // attempt is the making of one backup.
 type attempt struct {
 	*Uploader
-	began    time.Time
-	claim    claim
-	replaces *string          // see Replace
-	next     ID               // the backup's position
-	objects  map[string]int64 // of the whole bucket; nil unless this attempt has surveyed it
-	chain    chain
-	pending  map[string]string // see Manifest
-	cutAt    time.Time         // the moment whose state the backup has
-	ofRedis  *backup.Cut       // see Manifest
-	uploaded int64             // bytes, without a base
-	surveyed int64             // how many of those the last survey has counted
+	began      time.Time
+	claim      claim
+	replaces   *string          // see Replace
+	next       ID               // the backup's position
+	objects    map[string]int64 // of the whole bucket; nil unless this attempt has surveyed it
+	used       int64            // bytes, according to the last survey
+	limit      int64            // see Config.Limit
+	isNewStore bool             // no backup has been made of its change log
+	chain      chain
+	pending    map[string]string // see Manifest
+	cutAt      time.Time         // the moment whose state the backup has
+	ofRedis    *backup.Cut       // see Manifest
+	uploaded   int64             // bytes, without a base
+	surveyed   int64             // how many of those the last survey has counted
 }
 
 // BackUp makes one backup. If the bucket has no base of the store, it waits until it has uploaded one.
 func (u *Uploader) BackUp(ctx context.Context) (ID, error) {
-	a := &attempt{Uploader: u, began: time.Now(), replaces: u.damaged.Load()}
+	a := &attempt{Uploader: u, began: time.Now(), limit: math.MaxInt64, replaces: u.damaged.Load()}
 	if a.replaces != nil {
 		u.untilSurvey = 0
 	}
@@ -83,7 +87,7 @@ func (a *attempt) run(ctx context.Context) error {
 // damagedNames names what the backup lacks. A room that Redis has lost is no part of the chain, because no new base would help.
 func (a *attempt) damagedNames() []string {
 	if a.ofRedis == nil {
-		return slices.Clone(a.chain.Damaged)
+		return slices.Concat(a.cfg.Damaged, a.chain.Damaged)
 	}
 	return slices.Concat(a.chain.Damaged, a.ofRedis.Lost)
 }
@@ -91,6 +95,10 @@ func (a *attempt) damagedNames() []string {
 func (a *attempt) readBucket(ctx context.Context) error {
 	if err := a.findPosition(ctx); err != nil {
 		return err
+	}
+	if a.cfg.Limit != nil {
+		a.limit = a.cfg.Limit(a.used)
+		a.update(func() { a.status.LimitBytes = a.limit })
 	}
 	if err := a.recallFiles(ctx); err != nil {
 		return err
@@ -131,7 +139,7 @@ func (a *attempt) survey(ctx context.Context) error {
 		delete(objects, *a.replaces)
 	}
 	var oldest ID
-	a.surveyed = a.uploaded
+	a.surveyed, a.used = a.uploaded, size
 	a.objects, a.untilSurvey, a.head = objects, 1+len(objects)/objectsPerBackup, ID{}
 	if len(all) > 0 {
 		oldest, a.head = all[0], all[len(all)-1]
@@ -150,7 +158,7 @@ func (a *attempt) recallFiles(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if i < 0 && a.head != (ID{}) { // the key was lost or replaced
+		if i < 0 && a.head != (ID{}) && !a.cfg.Exclusive { // the key was lost or replaced
 			if _, err := a.cfg.Manifest(ctx, a.head); errors.Is(err, ErrOtherKey) {
 				return err
 			}
@@ -169,26 +177,30 @@ func (a *attempt) recallFiles(ctx context.Context) error {
 
 func (a *attempt) beginsGeneration() bool { return a.next.Generation != a.head.Generation }
 
-// startPruning prunes once per period. It comes before the uploads, which fail while the bucket is full.
+// startPruning prunes once per period, and beyond the limit. It comes before the uploads, which fail while the bucket is full.
 func (a *attempt) startPruning() {
-	due := time.Since(a.prunedAt) >= a.retention.period() && !a.pruning.isRunning()
+	due := time.Since(a.prunedAt) >= a.retention.period() || a.used > a.limit
 	safe := a.objects != nil && a.base == nil && a.sending == nil // no manifest lists their blobs yet
-	if !due || !safe {
+	if !due || !safe || a.pruning.isRunning() {
 		return
 	}
 	u, objects, generation := a.Uploader, a.objects, a.next.Generation
 	inUse := Manifest{Files: a.files, Layers: a.chain.Layers}.blobs()
-	u.prunedAt, u.pruner.keepsOldest = time.Now(), len(a.damagedNames()) > 0
+	u.prunedAt, u.pruner.keepsOldest, u.pruner.limit = time.Now(), len(a.damagedNames()) > 0, a.limit
 	u.pruning = startJob(func(ctx context.Context) (struct{}, error) {
-		err := u.pruner.prune(ctx, objects, inUse, generation)
+		thinned, err := u.pruner.prune(ctx, objects, inUse, generation)
 		if ctx.Err() != nil {
 			return struct{}{}, ctx.Err()
 		}
 		if err != nil {
 			err = fmt.Errorf("remove old backups: %w", err)
-			u.cfg.Log.Error().Err(err).Msg("remote backups do not expire")
+			u.cfg.Log.Error().Err(err).Msg("backups do not expire")
 		}
-		u.update(func() { u.pruneErr = err })
+		u.update(func() {
+			if u.pruneErr = err; thinned {
+				u.thinned = time.Now()
+			}
+		})
 		return struct{}{}, err
 	})
 }
@@ -233,17 +245,8 @@ func (a *attempt) commit(ctx context.Context, more ...File) error {
 		a.cutAt = a.ofRedis.At
 	}
 	id := a.next.at(a.cutAt)
-	if a.claim.knows(a.head) { // so that failed attempts do not displace it
-		a.claim.add(a.head)
-	}
-	a.claim.add(id)
-	if err := a.claim.write(a.cfg.Dir); err != nil {
+	if err := a.announce(ctx, id); err != nil {
 		return err
-	}
-	if a.cfg.Announce != nil {
-		if err := a.cfg.Announce(ctx, Standing{a.claim}); err != nil {
-			return err
-		}
 	}
 	m := Manifest{
 		Files: a.files, Layers: a.chain.Layers, Damaged: a.damagedNames(), Server: a.cfg.Server, Pending: a.pending, Remembered: a.remembered,
@@ -252,7 +255,7 @@ func (a *attempt) commit(ctx context.Context, more ...File) error {
 	if err := a.cfg.putManifest(ctx, id, m); err != nil {
 		return err
 	}
-	tookOver := a.beginsGeneration()
+	tookOver := a.beginsGeneration() && !a.cfg.Exclusive
 	a.head, a.untilSurvey = id, a.untilSurvey-1
 	if tookOver {
 		if err := os.Remove(filepath.Join(a.cfg.Dir, takeOverFile)); !errors.Is(err, fs.ErrNotExist) {
@@ -260,4 +263,19 @@ func (a *attempt) commit(ctx context.Context, more ...File) error {
 		}
 	}
 	return nil
+}
+
+// announce adds a backup to the claim, before its manifest is written.
+func (a *attempt) announce(ctx context.Context, id ID) error {
+	if a.cfg.Exclusive {
+		return nil
+	}
+	if a.claim.knows(a.head) { // so that failed attempts do not displace it
+		a.claim.add(a.head)
+	}
+	a.claim.add(id)
+	if err := a.claim.write(a.cfg.Dir); err != nil || a.cfg.Announce == nil {
+		return err
+	}
+	return a.cfg.Announce(ctx, Standing{a.claim})
 }

@@ -19,6 +19,13 @@ type blob struct {
 	SHA256 []byte `json:"sha256"`
 }
 
+func sizeOf(blobs []blob) (size int64) {
+	for _, b := range blobs {
+		size += b.Size
+	}
+	return size
+}
+
 // partAt returns the name of the part that begins at an offset.
 func (b blob) partAt(offset int64) string {
 	return fmt.Sprintf("%s/%s.%d", blobFolder, b.ID, offset/bucket.MaxObject)

@@ -76,10 +76,7 @@ func (c chain) wantsBase(now time.Time, r retention) bool {
 	if age < r.period() {
 		return false
 	}
-	var summaries int64
-	for _, layer := range c.Layers[1:c.Settled] {
-		summaries += layer.Size
-	}
+	summaries := sizeOf(c.Layers[1:c.Settled])
 	retry := c.BaseFailed || len(c.Damaged) > 0
 	return summaries >= c.Layers[0].Size || age >= min(r.keep, maxBaseAge) || retry
 }

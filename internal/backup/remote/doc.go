@@ -1,4 +1,4 @@
-// Package remote keeps a server's backups in a bucket, and restores them. See docs/operations/backup.md.
+// Package remote keeps a server's backups in a bucket or a directory, and restores them. See docs/operations/backup.md.
 //
 // A bucket holds blobs in data/, and a manifest for each backup in backups/. Both are compressed with zstd and encrypted with
 // age. A manifest lists blobs: the server's files, and the layers of its store. These invariants hold:
@@ -7,7 +7,7 @@
 //   - A manifest is written after its blobs, and deleted before them. It does not depend on other manifests.
 //   - Manifests are ordered by their names, in which counters come before the clock. The last is the head.
 //   - A server writes manifests and deletes objects only after it has seen that the head is its own (see claim), or that
-//     its maker has fallen silent (see [Role]).
+//     its maker has fallen silent (see [Role]). A directory that is [Config.Exclusive] needs neither.
 //
 // # Layers
 //

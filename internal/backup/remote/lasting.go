@@ -26,7 +26,7 @@ func (a *attempt) lastingFiles(ctx context.Context) (files []File) {
 	}
 	l, err := backup.ReadLasting(ctx, a.cfg.Store)
 	if err != nil {
-		a.cfg.Log.Error().Err(err).Msg("remote backups keep the last readable bans and records of deleted users")
+		a.cfg.Log.Error().Err(err).Msg("backups keep the last readable bans and records of deleted users")
 		a.chain.addDamaged([]string{"the bans or the records of deleted users"})
 	}
 	add := func(name string, data []byte) {

@@ -22,6 +22,7 @@ func (a *attempt) runWithStore(ctx context.Context) error {
 		return err
 	}
 	defer func() { _ = log.Close() }() // its writes are committed
+	a.isNewStore = log.Note() == nil
 	if err := a.readBucket(ctx); err != nil {
 		return err
 	}
@@ -65,7 +66,7 @@ func (a *attempt) recallChain(ctx context.Context, log *sqlitestore.ChangeLog) e
 		}
 	}
 	if a.objects != nil && !wholeIn(a.objects, a.chain.Layers...) {
-		a.cfg.Log.Warn().Msg("objects of the last remote backup are missing or truncated: uploading their data again")
+		a.cfg.Log.Warn().Msg("objects of the last backup are missing or truncated: uploading their data again")
 		a.chain = a.chain.partIn(a.objects)
 	}
 	return nil
@@ -80,7 +81,7 @@ func (a *attempt) addChanges(ctx context.Context, log *sqlitestore.ChangeLog) er
 	// After a summary the log forgets changes, which a pending base still needs.
 	summary := !samePeriod(a.chain.SettledAt, time.Now(), a.retention.period()) && a.base == nil
 	below := a.chain
-	if summary {
+	if summary || a.recentLayersAreLarge() {
 		below = a.chain.settledPart()
 	}
 	var damaged []string
@@ -92,7 +93,7 @@ func (a *attempt) addChanges(ctx context.Context, log *sqlitestore.ChangeLog) er
 		return err
 	}
 	if a.chain.addDamaged(damaged) {
-		a.cfg.Log.Error().Strs("damaged", a.chain.Damaged).Msg("remote backups keep the last readable state of damaged data")
+		a.cfg.Log.Error().Strs("damaged", a.chain.Damaged).Msg("backups keep the last readable state of damaged data")
 	}
 	if len(damaged) > 0 { // keep the layers that have that state
 		below = a.chain
@@ -105,9 +106,18 @@ func (a *attempt) addChanges(ctx context.Context, log *sqlitestore.ChangeLog) er
 	return nil
 }
 
+// recentLayersAreLarge reports whether the layers since the last summary take so much of the limit that one should replace them.
+// Otherwise the newest backup alone could outgrow the limit, by having an hour's states of each busy room.
+func (a *attempt) recentLayersAreLarge() bool {
+	return sizeOf(a.chain.Layers[a.chain.Settled:]) > a.limit/4
+}
+
 // uploadStaged is like upload, but goes through a file, so that fill never waits for the bucket. While it holds a
 // transaction open, the store's write-ahead log grows.
 func (a *attempt) uploadStaged(ctx context.Context, fill func(io.Writer) error) (blob, error) {
+	if err := os.MkdirAll(a.cfg.Dir, 0o700); err != nil {
+		return blob{}, err
+	}
 	file, err := os.Create(filepath.Join(a.cfg.Dir, stagingFile))
 	if err != nil {
 		return blob{}, err
@@ -167,7 +177,7 @@ func (a *attempt) renewBase(ctx context.Context, log *sqlitestore.ChangeLog) (sw
 	if a.chain.isEmpty() {
 		return false, err
 	}
-	a.cfg.Log.Error().Err(err).Msg("remote backups go on without a new full copy")
+	a.cfg.Log.Error().Err(err).Msg("backups go on without a new full copy")
 	a.chain.addDamaged(b.Damaged)
 	a.chain.BaseAt, a.chain.BaseFailed = time.Now(), true
 	return false, nil
@@ -229,7 +239,7 @@ func (u *Uploader) uploadBase(ctx context.Context, position ID, old chain) (b ba
 // writeSalvaged writes a base with all that is readable of a damaged store, and names the rest in c.
 func (u *Uploader) writeSalvaged(ctx context.Context, w io.Writer, c *chain) error {
 	dir := filepath.Join(u.cfg.Dir, salvageDir)
-	if err := errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o700)); err != nil {
+	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o700)); err != nil {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(dir) }() // or the next call does

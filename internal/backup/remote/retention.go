@@ -2,10 +2,13 @@ package remote
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"time"
 	"unique"
+
+	"github.com/limpet-games/limpet/internal/backup/bucket"
 )
 
 const (
@@ -62,22 +65,29 @@ func (r retention) split(all []ID) (kept, expired []ID) {
 type pruner struct {
 	Repository
 	retention
-	needs map[ID][]unique.Handle[string] // the blobs of the kept backups, so that each manifest is read once
+	exclusive bool                           // see Config
+	limit     int64                          // bytes
+	needs     map[ID][]unique.Handle[string] // the blobs of the kept backups, so that each manifest is read once
 }
 
-// prune works on a listing whose head is this server's. inUse are the blobs that its next backup may need.
-func (p *pruner) prune(ctx context.Context, objects map[string]int64, inUse []blob, generation int) error {
+// prune works on a listing whose head is this server's. inUse are the blobs that its next backup may need. It reports whether
+// the limit has shortened the history.
+func (p *pruner) prune(ctx context.Context, objects map[string]int64, inUse []blob, generation int) (thinned bool, err error) {
 	kept, expired := p.split(backupsIn(objects))
+	if _, _, err := p.mark(ctx, kept); err != nil {
+		return false, err
+	}
+	kept, excess, thinned := p.thin(kept, objects)
 	needed, unknownUpTo, err := p.mark(ctx, kept)
 	if err != nil {
-		return err
+		return thinned, err
 	}
 	for _, b := range inUse {
 		needed[b.ID] = true
 	}
-	for _, id := range expired {
+	for _, id := range append(expired, excess...) {
 		if err := p.Bucket.Delete(ctx, id.manifestName()); err != nil {
-			return err
+			return thinned, err
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(objects)) {
@@ -85,16 +95,63 @@ func (p *pruner) prune(ctx context.Context, objects map[string]int64, inUse []bl
 		if !ok || name == id.manifestName() || needed[id.String()] {
 			continue
 		}
-		// A manifest may still be on its way, from this server or from one that is taking over.
-		mayBePending := time.Since(id.Time).Abs() < p.period() || (id.Generation > generation && time.Since(id.Time) < day)
-		if mayBePending || id.position() <= unknownUpTo {
+		if p.mayBePending(id, generation) || id.position() <= unknownUpTo {
 			continue
 		}
 		if err := p.Bucket.Delete(ctx, name); err != nil {
-			return err
+			return thinned, err
 		}
 	}
-	return nil
+	return thinned, nil
+}
+
+// mayBePending reports whether a manifest with a blob may still be on its way, from this server or from one that is taking over.
+func (p *pruner) mayBePending(blob ID, generation int) bool {
+	if p.exclusive {
+		return false
+	}
+	return time.Since(blob.Time).Abs() < p.period() || (blob.Generation > generation && time.Since(blob.Time) < day)
+}
+
+// thin divides marked backups, newest first, so that the kept ones fit the limit. First it reduces each hour to one backup, and
+// then it shortens the history, which it reports. Both begin with the oldest. The newest always stays.
+func (p *pruner) thin(all []ID, objects map[string]int64) (kept, excess []ID, shortened bool) {
+	sizes := map[string]int64{} // of manifests and blobs, by ID
+	for name, size := range objects {
+		if id, ok := idOf(name); ok {
+			sizes[id.String()] += size
+		}
+	}
+	var total int64
+	users := map[unique.Handle[string]]int{}
+	count := func(id ID, change int) {
+		total += int64(change) * sizes[id.String()]
+		for _, b := range p.needs[id] {
+			wasUsed := users[b] > 0
+			if users[b] += change; wasUsed != (users[b] > 0) {
+				total += int64(change) * sizes[b.Value()]
+			}
+		}
+	}
+	for _, id := range all {
+		count(id, +1)
+	}
+	kept = slices.Clone(all)
+	remove := func(i int) {
+		count(kept[i], -1)
+		excess = append(excess, kept[i])
+		kept = slices.Delete(kept, i, i+1)
+	}
+	for i := len(kept) - 2; i > 0 && total > p.limit; i-- {
+		if samePeriod(kept[i].Time, kept[i+1].Time, time.Hour) {
+			remove(i)
+		}
+	}
+	for len(kept) > 1 && total > p.limit {
+		remove(len(kept) - 1)
+		shortened = true
+	}
+	return kept, excess, shortened
 }
 
 // mark returns the blobs that backups need. If manifests are unreadable, it also returns the position of the last of those,
@@ -124,4 +181,22 @@ func (p *pruner) mark(ctx context.Context, kept []ID) (needed map[string]bool, u
 	}
 	p.needs = needs
 	return needed, unknownUpTo, nil
+}
+
+// RemoveIfBefore removes all backups of a bucket that is no longer used, once the newest was made before a time.
+func RemoveIfBefore(ctx context.Context, b bucket.Bucket, t time.Time) error {
+	all, err := List(ctx, b)
+	if err != nil || slices.ContainsFunc(all, func(id ID) bool { return !id.Time.Before(t) }) {
+		return err
+	}
+	for _, folder := range []string{manifestFolder, blobFolder} {
+		objects, err := b.List(ctx, folder, "")
+		for name := range objects {
+			err = errors.Join(err, b.Delete(ctx, name))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }

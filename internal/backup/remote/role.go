@@ -46,8 +46,24 @@ type watch struct {
 
 func (w watch) isOver() bool { return w.head != (ID{}) && w.silence >= w.patience }
 
+// findOwnPosition is findPosition for [Config.Exclusive]. A new store, such as a restored one, begins a generation.
+func (a *attempt) findOwnPosition(ctx context.Context) error {
+	if err := a.survey(ctx); err != nil {
+		return err
+	}
+	a.claim = claim{Source: a.cfg.Identity}
+	a.next = ID{Generation: a.head.Generation, number: a.head.number + 1}
+	if a.head == (ID{}) || a.isNewStore {
+		a.next.Generation++
+	}
+	return nil
+}
+
 // findPosition reads the head, and fails unless this server may write its successor.
 func (a *attempt) findPosition(ctx context.Context) error {
+	if a.cfg.Exclusive {
+		return a.findOwnPosition(ctx)
+	}
 	asked := time.Now()
 	if err := a.findHead(ctx); err != nil {
 		a.watch.listed = time.Time{}

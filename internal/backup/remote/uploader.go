@@ -24,7 +24,7 @@ const (
 	Interval = time.Minute
 	// StopTimeout limits the last backup before a stop, during which players may be waiting for a restart.
 	StopTimeout = 25 * time.Second
-	// briefStop is the limit with Redis, if the bucket has been failing, and for the wait for a background file.
+	// briefStop is the limit with Redis or Exclusive, if the bucket has been failing, and for the wait for a background file.
 	briefStop = 5 * time.Second
 	// minOverdue is the least age at which the last backup is too old.
 	minOverdue = 15 * time.Second
@@ -34,7 +34,7 @@ const (
 type Config struct {
 	Repository
 	Server string // tells an operator who has made a backup
-	Dir    string // an existing directory for the uploader's own files
+	Dir    string // a directory for the uploader's own files
 	Store  string // the directory of the SQLite store, or of the copy of Redis
 	// Files returns what each backup includes beside the store. With Redis, that includes DeletionsFile and BansFile.
 	Files func(context.Context) ([]File, error)
@@ -45,6 +45,14 @@ type Config struct {
 	Announce    func(context.Context, Standing) error
 	Every, Keep time.Duration
 	Log         zerolog.Logger
+	// Exclusive is set for a directory to which no other server writes. The uploader then has no claim and no [Role], and
+	// continues whatever it finds there. Identity tells which of those backups are this server's; see [Manifest.Identity].
+	Exclusive bool
+	Identity  string
+	// Limit, if set, returns the bytes that the backups may take, given those that they take now. It requires Exclusive.
+	Limit func(used int64) int64
+	// Damaged names what Store lacks because it is the readable part of a damaged store.
+	Damaged []string
 	// Pause, if set, replaces the pauses with which the uploader leaves the CPU to the game. It is called between rows.
 	Pause func()
 }
@@ -91,16 +99,20 @@ type Uploader struct {
 	fresh                                 time.Time // of the last backup, or of the start
 	role                                  Role
 	quietUntil                            time.Time // a copy sends no alerts before then
+	thinned                               time.Time // when the limit has last shortened the history
 	backupErr, baseErr, sendErr, pruneErr error
 }
 
-// NewUploader returns an Uploader. Call either Run, or BackUp and then Close.
+// NewUploader returns an Uploader. Call Run, or Once, or BackUp and then Close.
 func NewUploader(cfg Config) *Uploader {
 	r := retention{every: cfg.Every, keep: cfg.Keep}
-	c, _ := readClaim(cfg.Dir) // each backup reports the error
+	var c claim
+	if !cfg.Exclusive {
+		c, _ = readClaim(cfg.Dir) // each backup reports the error
+	}
 	return &Uploader{
 		role: c.Role, quietUntil: time.Now().Add(Interval + Grace),
-		cfg: cfg, retention: r, pruner: pruner{Repository: cfg.Repository, retention: r}, fresh: time.Now(),
+		cfg: cfg, retention: r, pruner: pruner{Repository: cfg.Repository, retention: r, exclusive: cfg.Exclusive}, fresh: time.Now(),
 		status: api.RemoteBackups{To: cfg.Bucket.String(), EveryMS: cfg.Every.Milliseconds(), Unlisted: true},
 	}
 }
@@ -113,6 +125,7 @@ func (u *Uploader) Status() api.RemoteBackups {
 	s.Overdue = time.Since(u.fresh) > OverdueAfter(u.cfg.Every, u.cfg.Redis != nil)
 	s.OtherServer = errors.Is(u.backupErr, ErrOtherServer)
 	s.Waiting = u.role == Copy && (u.backupErr == nil || errors.Is(u.backupErr, ErrWaiting))
+	s.Thinned = time.Since(u.thinned) < day
 	s.NoHeartbeat = u.role != Original
 	s.NoAlerts = u.role == Copy && time.Now().Before(u.quietUntil)
 	backupErr := u.backupErr
@@ -169,12 +182,12 @@ func (u *Uploader) Run(ctx context.Context) {
 			}
 			retry.Sleep(ctx, max(backoff.Initial, time.Second))
 		case err != nil:
-			u.cfg.Log.Error().Err(err).Msg("remote backup failed")
+			u.cfg.Log.Error().Err(err).Msg("backup failed")
 			retry.Sleep(ctx, backoff.Delay(failures))
 			failures, announced = failures+1, false
 		default:
 			if !announced {
-				u.cfg.Log.Info().Stringer("to", u.cfg.Bucket).Stringer("every", u.cfg.Every).Msg("remote backups are up to date")
+				u.logSuccess()
 			}
 			failures, announced = 0, true
 			u.rest(ctx, began.Add(u.cfg.Every))
@@ -185,12 +198,33 @@ func (u *Uploader) Run(ctx context.Context) {
 	}
 	limit := StopTimeout
 	isFailing := failures > 0 && u.Status().Overdue
-	if isFailing || u.cfg.Redis != nil { // Redis outlives this process, and has what the bucket lacks
+	storeOutlivesBucket := u.cfg.Redis != nil || u.cfg.Exclusive // and so it will have what the bucket lacks
+	if isFailing || storeOutlivesBucket {
 		limit = briefStop
 	}
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
 	defer cancel()
 	u.finish(last)
+}
+
+func (u *Uploader) logSuccess() {
+	text := "remote backups are up to date"
+	if u.cfg.Exclusive {
+		text = "backups are up to date"
+	}
+	u.cfg.Log.Info().Stringer("to", u.cfg.Bucket).Stringer("every", u.cfg.Every).Msg(text)
+}
+
+// Once makes one backup at full speed, and removes those that have expired. No file may be a background file.
+func (u *Uploader) Once(ctx context.Context) (ID, error) {
+	defer u.Close()
+	u.stopping.Store(true)
+	id, err := u.BackUp(ctx)
+	if err == nil && u.pruning != nil && !await(ctx, u.pruning) {
+		u.pruning.stop()
+		err = fmt.Errorf("the backup is made, but: %w", u.pruning.err)
+	}
+	return id, err
 }
 
 // rest waits until the next backup is due, or a background file has arrived, which only a backup makes known.
@@ -206,7 +240,10 @@ func (u *Uploader) rest(ctx context.Context, due time.Time) {
 func (u *Uploader) finish(ctx context.Context) {
 	u.stopping.Store(true)
 	if _, err := u.BackUp(ctx); err != nil {
-		u.cfg.Log.Error().Err(err).Msg("the bucket lacks the last changes before this stop")
+		u.cfg.Log.Error().Err(err).Msg("the backups lack the last changes before this stop")
+		return
+	}
+	if u.cfg.Exclusive { // a restart must not wait for a file that lies on the same disk
 		return
 	}
 	soon, cancel := context.WithTimeout(ctx, briefStop)

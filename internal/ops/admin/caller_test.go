@@ -40,7 +40,7 @@ func TestWhoAmINamesTheClusterAndTheToken(t *testing.T) {
 				t.Errorf("%s: %+v, %v", tt.role, who, err)
 			}
 			for route, want := range map[string]string{
-				"GET /v1/user": tt.drain, "POST /v1/data/profiles": tt.drain, "POST /v1/server/backup": "destroy", "POST /v1/server/rollback": "destroy",
+				"GET /v1/user": tt.drain, "POST /v1/data/profiles": tt.drain, "POST /v1/server/rollback": "destroy",
 			} {
 				if got := who.Denied[route]; got != want {
 					t.Errorf("for %s, the role %s lacks %q, want %q", route, tt.role, got, want)

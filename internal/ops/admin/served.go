@@ -14,10 +14,6 @@ var (
 	GetServer = route(opshttp.RoleRead, "GET /v1/server", func(s *server, _ context.Context, _ Nothing) (api.Server, error) {
 		return s.askServe(api.ServerOrder{})
 	})
-	// BackUp starts a backup, which may displace an older one.
-	BackUp = route(opshttp.RoleDestroy, "POST /v1/server/backup", func(s *server, _ context.Context, _ Nothing) (api.Server, error) {
-		return s.askServe(api.ServerOrder{BackUp: true})
-	})
 	// RollBack starts the return to the previous build, which drops the fields that it does not have.
 	RollBack = route(opshttp.RoleDestroy, "POST /v1/server/rollback", func(s *server, _ context.Context, o api.RollbackOrder) (api.Server, error) {
 		return s.askServe(api.ServerOrder{RollBack: &o})

@@ -52,7 +52,7 @@ type Node struct {
 	Rooms backend.Finder
 	// Access holds the bans and the maintenance state.
 	Access *access.Keeper
-	// InBackup returns a room's state in the newest scheduled backup of an age. It is nil except on the gateway of serve.
+	// InBackup returns a room's state in the newest backup of an age. It is nil except on the gateway of serve.
 	InBackup func(room string, age time.Duration) (api.Exported, error)
 	// AskServe sends an order to serve. It is nil except on the gateway of serve.
 	AskServe func(api.ServerOrder) (api.ServerResponse, error)

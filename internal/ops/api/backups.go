@@ -4,35 +4,20 @@ import "time"
 
 // Backups describes the backups of serve. From a host, it has only Remote.
 type Backups struct {
-	EveryMS int64 `json:"every_ms"` // 0 if they are off
-
-	Last      time.Time `json:"last,omitzero"`    // when the newest backup began; zero if there is none
-	AgeMS     *int64    `json:"age_ms,omitempty"` // of that backup
-	LastBytes int64     `json:"last_bytes,omitempty"`
-	Oldest    time.Time `json:"oldest,omitzero"`
-
-	Count      int   `json:"count"`
-	Bytes      int64 `json:"bytes"`
-	LimitBytes int64 `json:"limit_bytes,omitempty"` // 0 until the first attempt
-
-	WithoutRooms bool   `json:"without_rooms,omitempty"` // the rooms are in Redis
-	Thinned      bool   `json:"thinned,omitempty"`       // the last attempt removed backups early, for lack of space
-	Overdue      bool   `json:"overdue,omitempty"`
-	Error        string `json:"error,omitempty"` // of the last attempt
-
 	// Doubts describe the settings of serve that probably mean something else.
 	Doubts []string `json:"doubts,omitempty"`
 
 	TestCopy bool `json:"test_copy,omitempty"` // the server is a copy for testing
 
-	Remote *RemoteBackups `json:"remote,omitempty"` // nil without --backup-to
+	Remote *RemoteBackups `json:"remote,omitempty"` // nil if no backups are made
 }
 
 // RemoteBackups describes the backups that serve or a host sends to a bucket or a directory.
 type RemoteBackups struct {
 	To      string `json:"to"` // without credentials
 	EveryMS int64  `json:"every_ms"`
-	Host    string `json:"host,omitempty"` // of a cluster, that makes them or has last done so
+	Host    string `json:"host,omitempty"`  // of a cluster, that makes them or has last done so
+	Local   bool   `json:"local,omitempty"` // To is in the data directory
 
 	Last       time.Time `json:"last,omitzero"` // the instant of the newest backup; zero if there is none
 	AgeMS      *int64    `json:"age_ms,omitempty"`
@@ -46,6 +31,9 @@ type RemoteBackups struct {
 
 	Count int   `json:"count"`
 	Bytes int64 `json:"bytes"`
+	// Only those in the data directory have a limit. Thinned is set if it has shortened their history within a day.
+	LimitBytes int64 `json:"limit_bytes,omitempty"`
+	Thinned    bool  `json:"thinned,omitempty"`
 
 	Check *BackupCheck `json:"check,omitempty"` // nil if serve is of 0.11.0
 
@@ -61,7 +49,7 @@ type RemoteBackups struct {
 	Error       string   `json:"error,omitempty"`
 }
 
-// BackupCheck describes the checks in which the newest remote backup is restored.
+// BackupCheck describes the checks in which the newest backup is restored.
 type BackupCheck struct {
 	Running bool `json:"running,omitempty"` // or requested
 

@@ -50,7 +50,7 @@ type Change struct {
 	Executable  string             `json:"executable,omitempty"`    // its platform, a dot and a hash; builds may share a version
 	Previous    string             `json:"previous,omitempty"`      // the build that it has replaced, if known
 	KeepSeconds map[string]float64 `json:"keep_seconds,omitempty"`  // the retention of each of its kinds; 0 is forever
-	CopySeconds float64            `json:"copy_seconds,omitempty"`  // the interval of scheduled copies; 0 without them
+	CopySeconds float64            `json:"copy_seconds,omitempty"`  // the interval of the scheduled copies of releases up to 0.13.0
 	Finished    time.Time          `json:"finished,omitzero"`       // since when no host runs another build of its kinds
 	Author      uint64             `json:"author,omitempty,string"` // the number that its messages between rooms carry
 	// Lost lists the first few names of stored data that the build had no place for, by kind.
@@ -79,7 +79,7 @@ const (
 	CauseLoss     Cause = "loss"     // the same, and that build has lost some of the data
 	CauseEdit     Cause = "edit"     // an operator was about to replace the state
 	CauseEnd      Cause = "end"      // the room was closed or has expired, with this state
-	CauseSchedule Cause = "schedule" // the room was in use in an interval of the schedule
+	CauseSchedule Cause = "schedule" // releases up to 0.13.0 have copied rooms at an interval
 
 	CauseMessage  Cause = "message"  // the room was about to handle its first message from a room of another build
 	CauseMessaged Cause = "messaged" // it had handled the last one

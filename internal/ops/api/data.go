@@ -43,7 +43,7 @@ const (
 	MaxShownBytes = 3 << 20  // with ExportOrder.WithOrder
 )
 
-// The values of ExportOrder.From, besides "" for the current state, and an age such as 1d for a scheduled backup.
+// The values of ExportOrder.From, besides "" for the current state, and an age such as 1d for a backup.
 const (
 	FromStore  = "store"  // as last saved, without starting the room
 	FromKept   = "kept"   // before the deploy that was just rolled back, or has lost data

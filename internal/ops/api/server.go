@@ -1,7 +1,5 @@
 package api
 
-import "time"
-
 // Server describes the builds and the backups of serve.
 type Server struct {
 	Build    string   `json:"build"`
@@ -17,10 +15,8 @@ type Server struct {
 	// SecondServer describes another serve that is using the same Redis, if there is one.
 	SecondServer string `json:"second_server,omitempty"`
 
-	Data      string       `json:"data"` // the data directory
-	Backups   Backups      `json:"backups"`
-	BackingUp bool         `json:"backing_up,omitempty"`
-	Files     []BackupFile `json:"files"` // the newest first
+	Data    string  `json:"data"` // the data directory
+	Backups Backups `json:"backups"`
 }
 
 // Rollback is the progress of a return to the previous build.
@@ -30,13 +26,6 @@ type Rollback struct {
 	Error   string `json:"error,omitempty"`
 }
 
-// BackupFile is a backup in the data directory.
-type BackupFile struct {
-	Path  string    `json:"path"`
-	Time  time.Time `json:"time"`
-	Bytes int64     `json:"bytes"`
-}
-
 // RollbackOrder starts a rollback, unless another build runs by now.
 type RollbackOrder struct {
 	BuildID string `json:"build_id"`
@@ -44,7 +33,6 @@ type RollbackOrder struct {
 
 // ServerOrder is a gateway's request to serve. Without any field, it only asks for the status.
 type ServerOrder struct {
-	BackUp      bool           `json:"back_up,omitempty"`
 	CheckBackup bool           `json:"check_backup,omitempty"`
 	RollBack    *RollbackOrder `json:"roll_back,omitempty"`
 }

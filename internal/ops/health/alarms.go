@@ -78,7 +78,7 @@ var alarms = []alarm{
 	{failingAhead, pastFailover, []*Condition{MemoryGrowing}},
 	{failingAhead, pastRush, []*Condition{StoreFilling}},
 	{failingAhead, pastRush, []*Condition{CertificateExpires, CertificateNotIssued}},
-	{failingAhead, pastRetries, []*Condition{BackupsFail, BackupsOverdue, RemoteBackupsFail, BackupCheckFails, BucketTaken, BucketOfOtherStore}},
+	{failingAhead, pastRetries, []*Condition{BackupsFail, BackupCheckFails, BucketTaken, BucketOfOtherStore}},
 }
 
 // needsMajority reports whether a condition wakes somebody only while most players lag. These are the causes of RoomsLate

@@ -5,35 +5,80 @@ import (
 	"strings"
 	"time"
 
+	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/sys/display"
 )
 
-// CheckBackups adds the problems of scheduled and remote backups. b is nil if the node knows of none.
+// The conditions of backups.
+var (
+	BackupsFail = condition(byAll, api.Warning, "backups_fail", Condition{
+		Title: "Backups are failing or late", Runbook: "LimpetBackupsFail", causes: []*Condition{StoreSilent},
+		Do: "Check the bucket's address, credentials and quota, or the directory's free space. The server retries by itself, " +
+			"and players are not affected."})
+	BackupCheckFails = condition(byAll, api.Warning, "backup_check_fails", Condition{
+		Title: "The newest backup has failed its check, so a restore may fail too", Runbook: "LimpetBackupsFail",
+		Do: "Fix the cause in the details, and run limpet backup --check. The server replaces damaged objects by itself."})
+	BackupsTooLarge = condition(byGateways, api.Warning, "backups_too_large", Condition{
+		Title: "Backups are too large for their limit: only the newest are kept", Runbook: "LimpetBackupsFail",
+		Do: "Raise --backup-limit, free some disk space, or set --backup-to."})
+	BackupsThinned = condition(byGateways, api.Hint, "backups_thinned", Condition{
+		Title: "The oldest backups are removed early, for lack of space", Runbook: "LimpetBackupsFail",
+		Do: "To keep them, raise --backup-limit, free some disk space, or set --backup-to. Otherwise lower --backup-keep."})
+	SettingDoubtful = condition(byGateways, api.Hint, "setting_doubtful", Condition{
+		Title: "A setting may not do what you intend",
+		Do:    "Change it as the details say, with limpet install or at the next start."})
+	BucketTaken = condition(byGateways, api.Warning, "bucket_taken", Condition{
+		Title: "Another server backs up to this bucket, so this one does not", Runbook: "LimpetBackupsFail",
+		Do: "Stop the server that is outdated. If this one is right, run limpet backup --take-over, or give --backup-to another path."})
+	BucketOfOtherStore = condition(byHosts, api.Warning, "bucket_of_other_store", Condition{
+		Title: "The newest backup in the bucket is not of this Redis, so the hosts make none", Runbook: "LimpetBackupsFail",
+		Do: "If Redis has lost its data, restore that backup. If this Redis is right, stop any other server that uses the bucket and run " +
+			"the game's executable with backup --take-over --redis URL, or give --backup-to another path."})
+	NoBackups = condition(byComparison, api.Hint, "no_backups", Condition{
+		Title: "Limpet makes no backups of this cluster",
+		Do:    "Unless you back up Redis yourself, start the hosts with --backup-to and --backup-key."})
+	BackupKeyUnsaved = condition(byGateways, api.Warning, "backup_key_unsaved", Condition{
+		Title: "The key of the remote backups exists only on this machine", Runbook: "LimpetBackupsFail",
+		Do: "Run limpet backup --print-key, and keep the key elsewhere, as in a password manager."})
+)
+
+// checkBackupsAreMade finds a cluster on Redis in which no host makes backups. Hosts of release 0.12.0 report nothing.
+func (j *verdict) checkBackupsAreMade() {
+	couldMake := false
+	for _, n := range j.reporting {
+		switch b := n.report.Backups; {
+		case b != nil && b.Remote != nil:
+			return
+		case b != nil && n.Role == directory.RoleHost:
+			couldMake = true
+		}
+	}
+	if couldMake {
+		j.add(NoBackups.On("", ""))
+	}
+}
+
+// CheckBackups adds the problems of backups. b is nil if the node knows of none.
 func CheckBackups(l *Findings, b *api.Backups) {
 	if b != nil && len(b.Doubts) > 0 {
 		l.Found(SettingDoubtful, strings.Join(b.Doubts, "; "))
 	}
 	if b != nil && b.Remote != nil {
-		checkRemoteBackups(l, b.Remote)
+		checkBackupsWork(l, b.Remote)
+		checkBackupsFit(l, b.Remote)
 	}
-	if b == nil || b.EveryMS == 0 {
+}
+
+func checkBackupsFit(l *Findings, b *api.RemoteBackups) {
+	if !b.Thinned {
 		return
 	}
-	last := lastBackup(b.AgeMS)
-	switch {
-	case b.Error != "":
-		l.Found(BackupsFail, b.Error+"; "+last)
-	case b.Overdue:
-		l.Found(BackupsOverdue, last)
+	problem := BackupsThinned
+	if b.Last.Sub(b.Oldest) < time.Hour {
+		problem = BackupsTooLarge
 	}
-	switch {
-	case b.LimitBytes > 0 && 2*b.LastBytes > b.LimitBytes:
-		l.Found(BackupsTooLarge, fmt.Sprintf("the last backup has %s, and the limit is %s", display.Bytes(b.LastBytes), display.Bytes(b.LimitBytes)))
-	case b.Thinned:
-		l.Found(BackupsThinned, fmt.Sprintf("%s use %s, and the limit is %s", plural(b.Count, "backup"), display.Bytes(b.Bytes),
-			display.Bytes(b.LimitBytes)))
-	}
+	l.Found(problem, fmt.Sprintf("%s use %s, and the limit is %s", plural(b.Count, "backup"), display.Bytes(b.Bytes), display.Bytes(b.LimitBytes)))
 }
 
 func lastBackup(ageMS *int64) string {
@@ -41,4 +86,34 @@ func lastBackup(ageMS *int64) string {
 		return "there is no backup yet"
 	}
 	return "the last backup is " + roughly(time.Duration(*ageMS)*time.Millisecond) + " old"
+}
+
+func checkBackupsWork(l *Findings, b *api.RemoteBackups) {
+	last := lastBackup(b.AgeMS)
+	if b.Unlisted {
+		last = "its backups could not be listed yet"
+	}
+	switch {
+	case b.OtherServer && b.Host != "":
+		l.Found(BucketOfOtherStore, b.Error)
+		return
+	case b.OtherServer && b.NoHeartbeat:
+		l.Found(BucketTaken, b.Error+"; this one sends no heartbeat either")
+		return
+	case b.OtherServer:
+		l.Found(BucketTaken, b.Error)
+		return
+	case b.Check != nil && b.Check.WrongKey: // after a restart, that fails the uploads too
+		l.Found(BackupCheckFails, b.Check.Error)
+		return
+	case b.Error != "":
+		l.Found(BackupsFail, b.Error+"; "+last)
+	case b.Overdue:
+		l.Found(BackupsFail, "writing to "+b.To+" is slow; "+last)
+	case b.Check != nil && b.Check.Error != "":
+		l.Found(BackupCheckFails, b.Check.Error)
+	}
+	if b.KeyUnsaved {
+		l.Found(BackupKeyUnsaved, "the backups in "+b.To+" cannot be restored without it")
+	}
 }

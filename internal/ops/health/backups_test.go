@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/ops/api"
@@ -16,13 +17,14 @@ func TestCheckBackups(t *testing.T) {
 		want   string
 	}{
 		{nil, ""},
-		{&api.Backups{LastBytes: 9, LimitBytes: 1}, ""}, // they are off
-		{&api.Backups{EveryMS: 1, LastBytes: 5, LimitBytes: 10}, ""},
-		{&api.Backups{EveryMS: 1, Error: "disk error", Overdue: true}, "backups_fail: disk error; there is no backup yet"},
-		{&api.Backups{EveryMS: 1, Overdue: true, AgeMS: new(int64(9_000_000))}, "backups_overdue: the last backup is 2h30m old"},
-		{&api.Backups{EveryMS: 1, LastBytes: 30 << 20, LimitBytes: 20 << 20, Thinned: true},
-			"backups_too_large: the last backup has 30.0 MiB, and the limit is 20.0 MiB"},
-		{&api.Backups{EveryMS: 1, Count: 3, Bytes: 18 << 20, LimitBytes: 20 << 20, Thinned: true},
+		{&api.Backups{}, ""}, // they are off
+		{&api.Backups{Remote: &api.RemoteBackups{Bytes: 9, LimitBytes: 10}}, ""},
+		{&api.Backups{Remote: &api.RemoteBackups{Error: "disk error", Overdue: true}}, "backups_fail: disk error; there is no backup yet"},
+		{&api.Backups{Remote: &api.RemoteBackups{To: "/b", Overdue: true, AgeMS: new(int64(9_000_000))}},
+			"backups_fail: writing to /b is slow; the last backup is 2h30m old"},
+		{&api.Backups{Remote: &api.RemoteBackups{Count: 2, Bytes: 30 << 20, LimitBytes: 20 << 20, Thinned: true}},
+			"backups_too_large: 2 backups use 30.0 MiB, and the limit is 20.0 MiB"},
+		{&api.Backups{Remote: &api.RemoteBackups{Last: time.Now(), Count: 3, Bytes: 18 << 20, LimitBytes: 20 << 20, Thinned: true}},
 			"backups_thinned: 3 backups use 18.0 MiB, and the limit is 20.0 MiB"},
 	} {
 		var l Findings

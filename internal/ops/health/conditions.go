@@ -456,22 +456,6 @@ var NotDeployed = condition(byGateways, api.Warning, "not_deployed", Condition{
 	Title: "The server has started with an earlier build", Runbook: "LimpetNotDeployed",
 	Do: "Players do not have the latest build. Deploy a fix, or do as the details say."})
 
-// Problems of the scheduled backups of serve, which its gateway reports.
-var (
-	BackupsFail = condition(byGateways, api.Warning, "backups_fail", Condition{
-		Title: "Scheduled backups are failing", Runbook: "LimpetBackupsFail",
-		Do: "Fix the cause in the details, such as a full disk. The server retries by itself, and keeps the earlier backups."})
-	BackupsOverdue = condition(byGateways, api.Warning, "backups_overdue", Condition{
-		Title: "A scheduled backup is overdue: it has not finished", Runbook: "LimpetBackupsFail",
-		Do: "Backups get only the CPU time that the game leaves. Check the machine's CPU and disk, or raise --backup-every."})
-	BackupsTooLarge = condition(byGateways, api.Warning, "backups_too_large", Condition{
-		Title: "Backups are too large for their limit: only the newest is kept", Runbook: "LimpetBackupsFail",
-		Do: "Raise --backup-limit, or enlarge the disk."})
-	BackupsThinned = condition(byGateways, api.Hint, "backups_thinned", Condition{
-		Title: "Some backups are removed early, for lack of space", Runbook: "LimpetBackupsFail",
-		Do: "To keep them all, raise --backup-limit or free disk space. Otherwise lower --backup-keep, or raise --backup-every."})
-)
-
 // Problems that gateways see when hosts have one.
 var (
 	keepPlayersOut = []*Condition{NoHost, StoreFull, StoreRefuses, StoreSlow, StoreSilent, ClaimsRejected, KindWithoutHost,

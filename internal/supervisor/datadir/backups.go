@@ -2,14 +2,10 @@ package datadir
 
 import (
 	"encoding/json"
-	"errors"
-	"io/fs"
-	"os"
-	"slices"
 	"time"
 )
 
-// Backups is the directory of the scheduled backups. They have the format of limpet backup.
+// Backups is the directory that gets the backups without --backup-to.
 const Backups = "backups"
 
 // The entries for remote backups.
@@ -35,6 +31,22 @@ const (
 // BackupsRequest asks serve, on the control socket, for the status of its backups as JSON.
 const BackupsRequest = "backups\n"
 
+// SetupRequest asks serve for its Setup.
+const SetupRequest = "setup\n"
+
+// Setup is what a backup needs to know of a server, and what only its process knows.
+type Setup struct {
+	Settings map[string][]byte `json:"settings"` // the files of RestoredSettings
+	BuildID  string            `json:"build_id"`
+	Build    string            `json:"build"` // the executable, relative to the data directory
+
+	// The hosts' flags of these names.
+	Redis     string `json:"redis,omitempty"`
+	RedisCA   string `json:"redis_ca,omitempty"`
+	RedisCert string `json:"redis_cert,omitempty"`
+	RedisKey  string `json:"redis_key,omitempty"`
+}
+
 // OrderRequest is followed by an api.ServerOrder as a line of JSON. The response is an api.ServerResponse.
 const OrderRequest = "order "
 
@@ -46,42 +58,6 @@ const StateRequest = "state "
 type StateResponse struct {
 	Export json.RawMessage `json:"export,omitempty"`
 	Error  string          `json:"error,omitempty"`
-}
-
-// backupLayout is the name of a scheduled backup, in UTC. A file gets such a name only once it is complete.
-const backupLayout = "scheduled-20060102T150405Z.tar.gz"
-
-// Backup is a complete scheduled backup.
-type Backup struct {
-	Path string
-	Time time.Time // when it began
-	Size int64
-}
-
-// BackupPath returns the path of the scheduled backup that began at t.
-func (d Dir) BackupPath(t time.Time) string { return d.Path(Backups, t.UTC().Format(backupLayout)) }
-
-// Backups lists the scheduled backups, newest first. It ignores other files.
-func (d Dir) Backups() ([]Backup, error) {
-	entries, err := os.ReadDir(d.Path(Backups))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
-	}
-	var all []Backup
-	for _, e := range slices.Backward(entries) {
-		path := d.Path(Backups, e.Name())
-		t, err := time.Parse(backupLayout, e.Name())
-		if err != nil || d.BackupPath(t) != path || !e.Type().IsRegular() { // Parse also accepts fractions of seconds
-			continue
-		}
-		switch info, err := e.Info(); {
-		case err == nil:
-			all = append(all, Backup{Path: path, Time: t, Size: info.Size()})
-		case !errors.Is(err, fs.ErrNotExist): // otherwise it has just expired
-			return nil, err
-		}
-	}
-	return all, nil
 }
 
 // Ask sends serve a request on the control socket, and decodes its response.

@@ -20,8 +20,7 @@ const maxCopies = 32
 
 // maxFill is the share of the store's capacity above which a cause gets no copies, so that they do not take the space
 // that rooms need. An edit or a loss of data does not proceed without its copy.
-var maxFill = map[api.Cause]float64{api.CauseSchedule: 0.85, api.CauseDeploy: 0.9, api.CauseEnd: 0.9,
-	api.CauseMessage: 0.9, api.CauseMessaged: 0.9}
+var maxFill = map[api.Cause]float64{api.CauseDeploy: 0.9, api.CauseEnd: 0.9, api.CauseMessage: 0.9, api.CauseMessaged: 0.9}
 
 // ErrNoSpace means that a copy was not kept because the store is nearly full.
 var ErrNoSpace = errors.New("the store is too full for copies")
@@ -178,7 +177,7 @@ func displacedBy(next entry, have []entry) (entry, bool) {
 // skip reports that a room goes on without a copy.
 func (k *Keeper) skip(cause api.Cause, room wire.RoomID, why error) {
 	k.skipped.WithLabelValues(string(cause)).Inc()
-	if cause != api.CauseSchedule && !k.missed.Swap(true) {
+	if !k.missed.Swap(true) {
 		k.cfg.Log.Error().Err(why).Str("room", string(room)).Msg("failed to keep a copy: some rooms cannot be restored to before this deploy")
 	}
 }

@@ -40,7 +40,7 @@ func sameProgram(a, b api.Change) bool {
 			return false
 		}
 	}
-	return identityOf(a).SameSources(identityOf(b)) && a.CopySeconds == b.CopySeconds
+	return identityOf(a).SameSources(identityOf(b))
 }
 
 func identityOf(c api.Change) version.Identity {
@@ -73,7 +73,7 @@ func deploysOf(kind string, all []api.Change) []api.Change {
 
 // newDeploy returns the record for a host that starts, and whether the store lacks it.
 func (k *Keeper) newDeploy(all []api.Change) (c api.Change, isNew bool) {
-	c = api.Change{Time: k.now(), Action: api.ActionDeploy, Build: k.cfg.Build, CopySeconds: k.cfg.Every.Seconds(),
+	c = api.Change{Time: k.now(), Action: api.ActionDeploy, Build: k.cfg.Build,
 		Executable: k.cfg.Executable, Commit: version.Commit(), Author: k.cfg.Host.Author(), KeepSeconds: map[string]float64{}}
 	for kind, keep := range k.cfg.KeepFor {
 		c.KeepSeconds[kind] = keep.Seconds()

@@ -6,8 +6,7 @@
 //   - before a room runs under another deploy than the one that ran it last;
 //   - before and after it handles messages from the rooms of another deploy;
 //   - before an operator replaces its state;
-//   - when it ends, unless it was short-lived;
-//   - with a schedule, once in each interval in which it runs.
+//   - when it ends, unless it was short-lived.
 //
 // A room's copies therefore divide its past into spans, in each of which one deploy has run it. What a deploy has done
 // to the room is the difference between the copies at the ends of its spans.
@@ -68,8 +67,6 @@ type Host interface {
 	OtherBuilds() bool
 	// StoreFill returns the used share of the store's capacity, or 0 if that is unknown.
 	StoreFill() float64
-	// DurableRooms returns the claims of the durable rooms that the host runs.
-	DurableRooms() []snapshot.Entry
 	// Current returns a room as it is after the events that it has begun to handle, if it runs on the host.
 	Current(context.Context, wire.RoomID) (_ api.StoredCopy, runs bool)
 	// Author returns the number that the messages of the host's build carry.
@@ -81,11 +78,10 @@ type Config struct {
 	Host  Host
 	Store snapshot.Store
 
-	// These four identify the deploy.
+	// These three identify the deploy.
 	Build      string
 	Executable string                   // see version.Executable
 	KeepFor    map[string]time.Duration // the retention of each kind that the program serves; 0 is forever
-	Every      time.Duration            // the interval of scheduled copies; 0 makes none
 
 	// Accepted is closed once the host may run its build, and so record its deploy. If it is nil, the host may.
 	Accepted <-chan struct{}
@@ -121,7 +117,7 @@ var _ api.Changes = (*Keeper)(nil)
 // New returns a Keeper, which works while Run runs.
 func New(cfg Config) *Keeper {
 	causes := metric.By("cause", string(api.CauseDeploy), string(api.CauseLoss), string(api.CauseEdit), string(api.CauseEnd),
-		string(api.CauseSchedule), string(api.CauseMessage), string(api.CauseMessaged))
+		string(api.CauseMessage), string(api.CauseMessaged))
 	k := &Keeper{
 		cfg: cfg, changes: newChangeTable(snapshot.TablesOf(cfg.Store), cfg.Log), refused: recent.NewMap[wire.RoomID, bool](maxRefused),
 		firstMessages: newReachQueue(api.CauseMessage), lastMessages: newReachQueue(api.CauseMessaged),
@@ -150,7 +146,7 @@ func New(cfg Config) *Keeper {
 func (k *Keeper) Run(ctx context.Context) error {
 	tasks := []func(context.Context) error{k.lists.Run}
 	if k.copies != nil {
-		tasks = append(tasks, k.writes.Run, k.followDeploys, k.runSchedule, k.freeExpired, k.copyFirstMessages, k.copyLastMessages)
+		tasks = append(tasks, k.writes.Run, k.followDeploys, k.freeExpired, k.copyFirstMessages, k.copyLastMessages)
 	}
 	var all errgroup.Group
 	for _, task := range tasks {

@@ -30,9 +30,8 @@ func inWorld(t *testing.T, test func(*world)) {
 	synctest.Test(t, func(t *testing.T) { test(&world{Store: memstore.New(), t: t}) })
 }
 
-func (w *world) Now() time.Time                 { return time.Now() }
-func (w *world) OtherBuilds() bool              { return w.mixed.Load() }
-func (w *world) DurableRooms() []snapshot.Entry { return nil }
+func (w *world) Now() time.Time    { return time.Now() }
+func (w *world) OtherBuilds() bool { return w.mixed.Load() }
 
 func (w *world) Author() uint64 { return 0 }
 
@@ -241,18 +240,6 @@ func TestExpiredRoomHasACopyIfItsRetentionWasShortened(t *testing.T) {
 			w.must(k.BeforeExpiry(w.t.Context(), kinds, []snapshot.LoadResult{{Claim: w.claim(room), Data: []byte("last")}}))
 			w.want("the copies", w.copies(k, room), want)
 		}
-	})
-}
-
-func TestScheduledCopiesThinOut(t *testing.T) {
-	inWorld(t, func(w *world) {
-		k := w.host("v1", func(c *Config) { c.Every = time.Hour })
-		for hour := range 60 {
-			w.must(w.start(k, "k/a", fmt.Sprint(hour)))
-			w.must(w.start(k, "k/a", "again"))
-			time.Sleep(time.Hour)
-		}
-		w.want("the oldest copies", w.copies(k, "k/a")[:4], "1 24 36 37")
 	})
 }
 

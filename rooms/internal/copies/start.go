@@ -56,11 +56,6 @@ func (k *Keeper) BeforeStart(ctx context.Context, s Start) error {
 			k.skip(api.CauseDeploy, s.Claim.Room, err)
 		}
 	}
-	if !s.Moved {
-		if err := k.keepScheduled(ctx, s.Claim, s.Data); err != nil {
-			k.skip(api.CauseSchedule, s.Claim.Room, err)
-		}
-	}
 	return nil
 }
 

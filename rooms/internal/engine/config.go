@@ -48,8 +48,6 @@ type Config struct {
 	LeaseTTL time.Duration
 	// KeepRooms is how long empty saved rooms are kept, for kinds without KeepFor. 0 keeps them forever.
 	KeepRooms time.Duration
-	// CopyEvery is the interval of scheduled copies of the rooms in use. 0 makes none.
-	CopyEvery time.Duration
 	// Patient disables the watchdog for room code, so that a debugger can pause it.
 	Patient bool
 	// Disposable is set if the store's data is of no value, as in development. Its loss then holds no room up.

@@ -28,7 +28,7 @@ func (h *Host) newKeeper() *copies.Keeper {
 	return copies.New(copies.Config{
 		Host: keeperHost{cfg: cfg, build: build, clock: h.clock, table: h.table, health: h.Health,
 			author: func() uint64 { return h.builds.ID() }},
-		Store: cfg.Store, Build: build, Executable: version.Executable(), KeepFor: keepFor, Every: cfg.CopyEvery,
+		Store: cfg.Store, Build: build, Executable: version.Executable(), KeepFor: keepFor,
 		Accepted: cfg.gateOpened(), Alone: cfg.Peers == nil, Log: h.log, Metrics: cfg.Metrics,
 	})
 }
@@ -66,15 +66,6 @@ func (h keeperHost) StoreFill() float64 {
 		return float64(f.Used) / float64(f.Limit)
 	}
 	return 0
-}
-
-func (h keeperHost) DurableRooms() (all []snapshot.Entry) {
-	for _, r := range h.table.all() {
-		if r.durable() {
-			all = append(all, snapshot.Entry{Claim: r.claim, Bytes: int64(r.checkpointBytes())})
-		}
-	}
-	return all
 }
 
 // movedState is a room as it came from another process's memory, where it may have been ahead of the store.

@@ -84,7 +84,7 @@ func (g *game) operate() {
 		return err
 	})
 	g.succeeds("drain", owner, "--cancel", "--data", g.data)
-	g.succeeds("backup", filepath.Join(g.data, "backup.db"), "--data", filepath.Join(g.data, "store"))
+	g.succeeds("backup", filepath.Join(g.data, "backup"), "--data", filepath.Join(g.data, "store"))
 	for _, node := range []string{owner, "gateway-1"} {
 		if inPlace {
 			g.succeeds("restart", node, "--data", g.data)

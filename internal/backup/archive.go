@@ -9,18 +9,23 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 )
 
+// Releases up to 0.13.0 wrote backups as files, which this file reads. An archive is a gzipped tar file of a data directory's
+// secrets and certificates, and of storeEntry. Their limpet backup wrote a bare SQLite store instead.
+
+var storeEntry = path.Join(datadir.Store, sqlitestore.FileName)
+
 // ErrNotBackup means that a file is neither an archive nor a SQLite store.
-var ErrNotBackup = errors.New("it is not a file of limpet backup")
+var ErrNotBackup = errors.New("it is not a backup")
 
 // Unpack verifies an archive, and creates its entries in a directory. There is no store if the rooms were in Redis. taken is
 // the time of the backup if the server had remote backups too, and otherwise zero.
@@ -29,7 +34,7 @@ func Unpack(ctx context.Context, archive io.Reader, to datadir.Dir) (taken time.
 		if !IsSecret(e.name) {
 			return fmt.Errorf("unexpected entry %q", e.name)
 		}
-		if e.name == datadir.BackupURL { // see addSecret
+		if e.name == datadir.BackupURL { // it is dated at the backup
 			taken = e.modified
 		}
 		return CreateFile(to.Path(e.name), e)
@@ -45,11 +50,6 @@ type entry struct {
 	io.Reader
 	name     string // clean
 	modified time.Time
-}
-
-// IsSecret reports whether a clean path in a data directory belongs to its secrets or its certificates.
-func IsSecret(name string) bool {
-	return strings.HasPrefix(name, datadir.Secrets+"/") || strings.HasPrefix(name, datadir.Certificates+"/")
 }
 
 // readArchive creates an archive's store in storeDir, and passes its other files to visit.
@@ -112,15 +112,40 @@ func fetchFile(ctx context.Context, name, dir string) error {
 	return err
 }
 
-// CreateFile durably creates a file of a backup, and its directory, for their owner alone.
-func CreateFile(path string, contents io.Reader) error {
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return err
+// OpenFile opens an archive or a bare store. For other files, the error wraps [ErrNotBackup].
+func OpenFile(ctx context.Context, name string) (*Store, error) {
+	return inFile(name, time.Time{}).Open(ctx)
+}
+
+func inFile(name string, taken time.Time) Backup {
+	return Backup{taken, name, func(ctx context.Context, dir string) (time.Time, error) { return taken, fetchFile(ctx, name, dir) }}
+}
+
+// scheduledName is the name of an archive that serve has written by itself. Its time is in UTC.
+const scheduledName = "scheduled-20060102T150405Z.tar.gz"
+
+// Archives returns the archives that serve has left in a data directory, oldest first. It ignores those that were renamed.
+func Archives(dir datadir.Dir) (all []Backup, err error) {
+	entries, err := os.ReadDir(dir.Path(datadir.Backups))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
 	}
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
+	for _, e := range entries {
+		taken, err := time.Parse(scheduledName, e.Name())
+		if err == nil && taken.Format(scheduledName) == e.Name() && e.Type().IsRegular() { // Parse also accepts fractions of seconds
+			all = append(all, inFile(dir.Path(datadir.Backups, e.Name()), taken))
+		}
 	}
-	_, err = io.Copy(file, contents)
-	return errors.Join(err, file.Sync(), file.Close())
+	return all, err
+}
+
+// RemoveArchives removes those of [Archives] that were made before a time.
+func RemoveArchives(dir datadir.Dir, before time.Time) error {
+	all, err := Archives(dir)
+	for _, b := range all {
+		if b.Time.Before(before) {
+			err = errors.Join(err, os.Remove(b.Place))
+		}
+	}
+	return err
 }

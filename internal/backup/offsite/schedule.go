@@ -1,4 +1,4 @@
-package schedule
+package offsite
 
 import (
 	"fmt"
@@ -9,25 +9,37 @@ import (
 
 	"github.com/dustin/go-humanize"
 
+	"github.com/limpet-games/limpet/internal/backup/remote"
 	"github.com/limpet-games/limpet/internal/node/flags"
 )
 
-// Settings are the flags for scheduled backups.
-type Settings struct {
-	Every time.Duration // 0 for no backups
+// Schedule has the flags of serve that say how often it backs up, and what it keeps.
+type Schedule struct {
+	Every time.Duration // see Interval; 0 turns the default directory off
 	Keep  time.Duration
-	Limit Limit
+	Limit Limit // of the default directory
 }
 
 // Register adds the flags to f.
-func (s *Settings) Register(f *flags.Set) {
-	f.Duration(&s.Every, "backup-every", time.Hour, 0, 365*day,
-		"time between backups, which go to backups/ in the data directory; 0 turns them off")
-	f.Duration(&s.Keep, "backup-keep", 7*day, time.Second, 3650*day,
-		"how far back the backups reach: all of the last day are kept, and one of each day before")
+func (s *Schedule) Register(f *flags.Set) {
+	const day = 24 * time.Hour
+	f.Duration(&s.Every, "backup-every", remote.Interval, 0, 365*day,
+		"time between backups, if it is less than a minute; 0 makes none unless --backup-to is set")
+	f.Duration(&s.Keep, "backup-keep", DefaultKeep, time.Second, 3650*day, "how far back the backups reach")
 	s.Limit = Limit{percent: 20}
-	f.String(new(string), "backup-limit", "20%", "SIZE",
-		"disk space for backups, like 10GB or a percentage of the disk; beyond it fewer are kept, but always the newest", s.Limit.set)
+	f.String(new(string), "backup-limit", "20%", "SIZE", "disk space for the backups in the data directory, like 10GB or a "+
+		"percentage of the disk; beyond it fewer are kept, but always the newest", s.Limit.set)
+}
+
+// DefaultKeep is the default of --backup-keep.
+const DefaultKeep = 7 * 24 * time.Hour
+
+// Interval returns the time between backups for a value of --backup-every.
+func Interval(every time.Duration) time.Duration {
+	if every == 0 {
+		return remote.Interval
+	}
+	return min(remote.Interval, max(every, time.Second))
 }
 
 // Limit is an amount of disk space. One of its fields is zero.

@@ -10,6 +10,8 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/display"
 )
 
+// Hosts of release 0.13.0 on Redis copy their rooms at an interval. Those copies expire a week after the upgrade.
+
 // FromSchedule reads the latest scheduled copies that are not newer than at. It finds none unless hosts made them then.
 func FromSchedule(ctx context.Context, d Reader, at time.Time, kind string) (_ Source, found bool, err error) {
 	list, err := d.Cluster.Changes(ctx, api.ChangesOrder{})
@@ -26,10 +28,10 @@ func FromSchedule(ctx context.Context, d Reader, at time.Time, kind string) (_ S
 	}}, true, nil
 }
 
-// scheduleAt returns the interval of a kind's scheduled copies at a time, or 0 unless they have been made ever since.
+// scheduleAt returns the interval of a kind's scheduled copies at a time, or 0 if hosts made none then.
 func scheduleAt(latestFirst []api.Change, kind string, at time.Time) time.Duration {
 	for _, c := range latestFirst {
-		if _, serves := c.KeepSeconds[kind]; serves && (c.CopySeconds == 0 || !c.Time.After(at)) {
+		if _, serves := c.KeepSeconds[kind]; serves && !c.Time.After(at) {
 			return time.Duration(c.CopySeconds * float64(time.Second))
 		}
 	}

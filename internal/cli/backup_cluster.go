@@ -1,4 +1,4 @@
-package serve
+package cli
 
 import (
 	"context"
@@ -26,8 +26,20 @@ type clusterBackups struct {
 }
 
 func (c *clusterBackups) register(f *flags.Set) {
-	f.String(&c.redis, "redis", "", "URL", "with --check or --take-over in a cluster: the Redis of its hosts")
+	f.String(&c.redis, "redis", "", "URL", "the Redis with the rooms, unless a running serve knows it")
 	c.tls.Register(f)
+}
+
+func (c *clusterBackups) open() (*redisstore.Store, error) {
+	if err := c.tls.Check(c.redis); err != nil {
+		return nil, err
+	}
+	tls, err := c.tls.Open(certs.Watch{Log: zerolog.Nop(), What: "redis"})
+	if err != nil {
+		return nil, err
+	}
+	redisstore.LogClient(zerolog.Nop()) // its errors are returned too
+	return redisstore.New(c.redis, redisstore.Config{TLS: tls})
 }
 
 // orderPoll is how often the progress of an order is read.
@@ -35,15 +47,7 @@ const orderPoll = 500 * time.Millisecond
 
 // order sends an order, and waits until a host has taken it and isDone accepts the status.
 func (c *clusterBackups) order(ctx context.Context, order hosted.Order, isDone func(api.RemoteBackups) bool) (status api.RemoteBackups, err error) {
-	if err := c.tls.Check(c.redis); err != nil {
-		return status, err
-	}
-	tls, err := c.tls.Open(certs.Watch{Log: zerolog.Nop(), What: "redis"})
-	if err != nil {
-		return status, err
-	}
-	redisstore.LogClient(zerolog.Nop()) // its errors are returned too
-	store, err := redisstore.New(c.redis, redisstore.Config{TLS: tls})
+	store, err := c.open()
 	if err != nil {
 		return status, err
 	}
@@ -67,7 +71,7 @@ func (c *clusterBackups) order(ctx context.Context, order hosted.Order, isDone f
 
 // check implements backup --check.
 func (c *clusterBackups) check(ctx context.Context, out io.Writer) error {
-	_, _ = fmt.Fprintln(out, "a host restores the newest remote backup to a temporary directory")
+	_, _ = fmt.Fprintln(out, "a host restores the newest backup to a temporary directory")
 	status, err := c.order(ctx, hosted.Check, func(s api.RemoteBackups) bool { return s.Check != nil && !s.Check.Running })
 	if err != nil {
 		return err

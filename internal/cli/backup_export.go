@@ -1,0 +1,81 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"github.com/limpet-games/limpet/internal/backup/offsite"
+	"github.com/limpet-games/limpet/internal/node/daemon"
+	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/snapshot/sqlitestore"
+)
+
+// exportServer backs up the server with a data directory. cluster reaches its Redis if the server cannot tell.
+func exportServer(ctx context.Context, to string, found datadir.Found, cluster clusterBackups, std Streams) error {
+	dir, err := filepath.Abs(string(found.Dir))
+	if err != nil {
+		return err
+	}
+	cfg := offsite.ExportConfig{Dir: datadir.Dir(dir)}
+	if err := found.Dir.Ask(datadir.SetupRequest, serveTimeout, &cfg.Setup); err != nil {
+		_, _ = fmt.Fprintln(std.Err, "The backup will lack the settings and the build, which only a running serve of this release can tell.")
+	}
+	if !found.State.Redis {
+		cfg.Store = found.Dir.Path(datadir.Store)
+		return export(ctx, to, cfg, std)
+	}
+	if setup := cfg.Setup; setup.Redis != "" {
+		cluster = clusterBackups{setup.Redis, daemon.RedisTLS{CA: setup.RedisCA, Cert: setup.RedisCert, Key: setup.RedisKey}}
+	}
+	if cluster.redis == "" {
+		return errors.New("this server keeps its rooms in Redis: set --redis")
+	}
+	return exportRedis(ctx, to, cfg, cluster, std)
+}
+
+func exportRedis(ctx context.Context, to string, cfg offsite.ExportConfig, cluster clusterBackups, std Streams) error {
+	store, err := cluster.open()
+	if err != nil {
+		return err
+	}
+	defer func() { _ = store.Shut() }() // its calls have returned
+	cfg.Redis = store
+	return export(ctx, to, cfg, std)
+}
+
+// export implements backup DIR.
+func export(ctx context.Context, name string, cfg offsite.ExportConfig, std Streams) error {
+	// A script that expects a file must fail, and not get a directory of that name.
+	if name == "-" || slices.Contains([]string{".gz", ".tgz", ".db"}, filepath.Ext(name)) {
+		return errors.New("a backup is a directory, not a file: name one, and pack that if you need a file")
+	}
+	to, err := offsite.ParseDestination(name)
+	if err == nil {
+		err = offsite.Export(ctx, to, cfg)
+	}
+	if err != nil {
+		return err
+	}
+	contents := "the rooms and the secrets"
+	if cfg.Dir == "" {
+		contents = "the rooms, but no secrets,"
+	}
+	_, err = fmt.Fprintf(std.Out, "backed up %s to %s; keep it private, because its key is in it\n", contents, name)
+	return err
+}
+
+// exitDamaged is the status of a command that has backed up what is readable of a damaged store.
+const exitDamaged = 3
+
+// exportStatus is like Status, for the result of export.
+func exportStatus(std Streams, err error) int {
+	damage, ok := errors.AsType[*sqlitestore.DamageError](err)
+	if !ok {
+		return std.Status("backup", err)
+	}
+	std.Status("backup", fmt.Errorf("the backup has all that is readable of a damaged store: %w", damage))
+	return exitDamaged
+}
