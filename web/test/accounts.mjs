@@ -171,6 +171,7 @@ async function aFrameLinksToTheSite() {
   await page.setContent(`<body style="margin: 0"><iframe src="${url}" width="386" height="1150"></iframe>`);
   const frame = page.frames().at(-1);
   assert.equal(await frame.getByText("Open the game's own site").getAttribute('href'), url);
+  await userOf(frame);
   await assert.rejects(frame.evaluate(() => globalThis.client.signIn('discord')), /in a frame/);
   await shoot(page, 'frame');
   await page.close();

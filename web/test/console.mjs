@@ -98,7 +98,9 @@ try {
   await confirm(page);
 
   // Restart it in place: the program that follows says so.
-  await row.locator('[data-order=restart]').click();
+  await row.locator('.drain').waitFor({ state: 'hidden' });
+  do await row.locator('[data-order=restart]').click(); // the row's buttons move while the nodes learn that the drain is over
+  while (!await page.locator('#ask').isVisible());
   await confirm(page);
   await answered(`/v1/restart?host=${to}`, (a) => a.state === 'serving' && a.last?.restarts === 1);
   await row.locator('[data-order=restart]').waitFor();
