@@ -43,17 +43,17 @@ func (g *recoveryRun) compareOnRedis(ctx context.Context) error {
 		return err
 	}
 	flags := []string{"--backup-to", g.storage.URL("cluster"), "--backup-key", g.key.Text(), "--backup-dir", g.dirOf("remote")}
-	if err := g.onRedis(ctx, "remote", model, flags, func(c *cluster.Cluster) error { return g.measureHosts(ctx, c, without) }); err != nil {
+	return g.onRedis(ctx, "remote", model, flags, func(c *cluster.Cluster) error {
+		if err := g.measureHosts(ctx, c, without); err != nil {
+			return err
+		}
+		if _, err := cluster.Output(ctx, ".", "redis-cli", "-u", c.RedisURL(), "flushall"); err != nil {
+			return err
+		}
+		began := time.Now()
+		_, err := cluster.Output(ctx, ".", "taskset", "-c", "0", g.game, "restore", flags[1], flags[2], flags[3], "--redis", c.RedisURL())
+		g.add("restore of a lost Redis under running hosts, s", time.Since(began).Seconds())
 		return err
-	}
-	began, restored := time.Now(), datadir.Dir(g.dirOf("restored"))
-	_, err = cluster.Output(ctx, ".", "taskset", "-c", "0", g.game, "restore", flags[1], flags[2], flags[3], "--data", string(restored))
-	if err != nil {
-		return err
-	}
-	return g.onRedis(ctx, "new", restored.Path(datadir.RestoredRooms), nil, func(*cluster.Cluster) error {
-		g.add("from an empty Redis to ready hosts, s", time.Since(began).Seconds())
-		return nil
 	})
 }
 
@@ -70,7 +70,7 @@ func (g *recoveryRun) onRedis(ctx context.Context, name, store string, flags []s
 	}
 	defer redis.Signal(syscall.SIGKILL)
 	url := "redis://" + ip
-	if _, err := cluster.Output(ctx, ".", g.game, "copy-store", "--data", store, "--redis", url); err != nil {
+	if _, err := cluster.Output(ctx, ".", g.game, "restore", store, "--redis", url); err != nil {
 		return err
 	}
 	c, err := cluster.StartGame(ctx, g.game, cluster.Config{

@@ -41,7 +41,7 @@ func newApp(game Game, typed string) *app {
 			{Name: "serve", About: "run the game: page, gateway and room hosts", Run: a.runServe, Raw: true},
 			{Name: "install", About: "run serve as a systemd service", Run: a.runInstall},
 			{Name: "reload", About: "roll out this executable while people play", Run: a.runReload, Operand: cli.Files},
-			{Name: "restore", About: "restore a backup", Run: a.runRestore, Operand: cli.Files},
+			{Name: "restore", About: "bring back lost rooms, or return to a backup", Run: a.runRestore, Operand: cli.Files},
 		}},
 		{Title: "Run a node of a cluster", Commands: []cli.Command{
 			{Name: "gatewayd", About: "run a gateway that serves the game's page", Run: a.runGatewayd, Raw: true},

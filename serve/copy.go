@@ -79,7 +79,7 @@ const leaseWait = 5 * time.Second
 func (s *settings) checkRedisIsFree() error {
 	return s.withRedis(func(ctx context.Context, store *redisstore.Store) error {
 		for began := time.Now(); ; time.Sleep(time.Second) {
-			if inUse, err := store.InUse(ctx); err != nil || !inUse {
+			if use, err := store.Use(ctx); err != nil || !use.HasHosts {
 				return err
 			}
 			if time.Since(began) > leaseWait {

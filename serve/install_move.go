@@ -12,13 +12,15 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/limpet-games/limpet/internal/backup"
 	"github.com/limpet-games/limpet/internal/backup/recovery"
-	"github.com/limpet-games/limpet/internal/cli"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/health"
+	"github.com/limpet-games/limpet/internal/storedump"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/snapshot/redisstore"
+	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 )
 
 // A move takes the rooms from the installed service to the one that replaces it. Most installs have nothing to move:
@@ -169,15 +171,34 @@ func (mv move) run(ctx context.Context, v service, out io.Writer) (err error) {
 	return err
 }
 
-func (mv move) copyStore(ctx context.Context, dir datadir.Dir, out io.Writer) error {
-	cfg, err := mv.settings.redisConfig()
-	if err != nil {
+func (mv move) copyStore(ctx context.Context, dir datadir.Dir, out io.Writer) (err error) {
+	redis := recovery.Redis{URL: mv.settings.redis, Name: redisLocation(mv.settings.redis)}
+	if redis.Config, err = mv.settings.redisConfig(); err != nil {
 		return err
 	}
-	at := redisLocation(mv.settings.redis)
-	_, _ = fmt.Fprintf(out, "copying the rooms to the Redis at %s; the game is down meanwhile\n", at)
-	if err := cli.CopyStore(ctx, dir.Path(datadir.Store), mv.settings.redis, cfg, out); err != nil {
-		return fmt.Errorf("cannot move to the Redis at %s: %w", at, err)
+	_, _ = fmt.Fprintf(out, "copying the rooms to the Redis at %s; the game is down meanwhile\n", redis.Name)
+	return copyToRedis(ctx, dir.Path(datadir.Store), redis, out)
+}
+
+// copyToRedis copies a SQLite store that no host uses to a Redis without other data, and verifies the copy.
+func copyToRedis(ctx context.Context, store string, redis recovery.Redis, out io.Writer) error {
+	var notes backup.Notes
+	progress := showProgress(out)
+	err := sqlitestore.Export(ctx, store, func(from storedump.Source) error {
+		return redis.Use(ctx, &notes, func(to *redisstore.Store) error {
+			t, err := to.Import(ctx, from, false, func(done storedump.Progress) { progress(done.Rooms) })
+			if err == nil {
+				notes.Addf("copied and verified: rooms %d, closed rooms %d, journal entries %d, task reminders %d, bans and maintenance %d, "+
+					"other records %d", t.Rooms, t.Tombstones, t.Entries, t.Reminders, t.Rows, t.Other)
+			}
+			return err
+		})
+	})
+	for _, note := range notes {
+		_, _ = fmt.Fprintln(out, note)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot move to Redis: %w", err)
 	}
 	return nil
 }
@@ -192,7 +213,8 @@ func (s *settings) needsCopy(dir datadir.Dir) (needed bool, err error) {
 	if err := recovery.CheckFinished(dir); err != nil {
 		return false, err
 	}
-	var filled, used, live bool
+	var filled, used bool
+	var use redisstore.Use
 	err = s.withRedis(func(ctx context.Context, target *redisstore.Store) (err error) {
 		if filled, err = hasRooms(ctx, target); err != nil {
 			return err
@@ -200,15 +222,15 @@ func (s *settings) needsCopy(dir datadir.Dir) (needed bool, err error) {
 		if used, err = target.Used(ctx); err != nil {
 			return err
 		}
-		live, err = target.InUse(ctx)
+		use, err = target.Use(ctx)
 		return err
 	})
 	switch {
 	case err != nil:
 		return false, err
-	case live, filled && used: // a copy never replaces what hosts have written
+	case use.HasHosts, filled && used: // a copy never replaces what hosts have written
 		return false, nil
 	}
-	// A copy from copy-store may be incomplete, or older than the last saves. Only a new one is certain.
+	// An earlier copy may be incomplete, or older than the last saves. Only a new one is certain.
 	return true, nil
 }

@@ -177,12 +177,19 @@ func TestRemoteBackupsOfRedis(t *testing.T) {
 	p.Close()
 
 	m, empty := newMachine(t, variant{Version: "v1"}), url+"?prefix=empty"
-	m.run(0, "count/lost", "restore", to, "--backup-key", old.data.Path(datadir.BackupKey))
-	m.knowsDeletion(datadir.RestoredRooms)
+	restore := []string{"restore", to, "--backup-key", old.data.Path(datadir.BackupKey)}
+	m.run(0, "has kept its rooms", restore...)
 	m.run(1, "another server is using it", "serve")
 	server.stop()
-	m.run(1, "copy-store", "serve", "--redis", empty)
-	m.run(0, "", "copy-store", "--data", m.data.Path(datadir.RestoredRooms), "--redis", empty)
-	m.serve("--redis", empty)
+	m.run(1, "only the backup names it", append(restore, "--at", "now")...)
+	m.run(1, "with this --redis", "serve", "--redis", empty)
+	m.run(0, "count/lost", append(restore, "--redis", empty)...)
+	restored, err := redisstore.New(empty, redisstore.Config{})
+	must(t, err)
+	defer func() { _ = restored.Shut() }()
+	if records, err := deletion.Export(t.Context(), restored); err != nil || records == nil {
+		t.Errorf("the restored store has no record of the deleted user: %v", err)
+	}
+	m.serve()
 	m.join(p.Guest(), 1).play("v1", "")
 }

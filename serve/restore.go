@@ -1,62 +1,113 @@
 package serve
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"os/signal"
+	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/backup"
 	"github.com/limpet-games/limpet/internal/backup/offsite"
 	"github.com/limpet-games/limpet/internal/backup/recovery"
 	"github.com/limpet-games/limpet/internal/cli"
+	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 )
 
+const restoreHelp = `Brings back what this server's store has lost, from the newest backup, and keeps the rooms that it has. After the loss of Redis, leave the hosts running. On a new machine, it also restores the secrets and the settings.
+
+With --at, a FILE or a directory of limpet backup, every room returns to that backup. Stop the game first.
+
+URL is a bucket or a directory, as for --backup-to, and defaults to this server's. FILE is a backup file; - is standard input. The directory of a SQLite store in its place is copied to --redis.`
+
 func (a *app) runRestore(ctx context.Context, args []string, std cli.Streams) int {
-	f := flags.New("limpet restore", "Restores a backup, on this or a new machine. Stop limpet serve first. What it replaces is "+
-		"kept in the data directory.\n\nFILE is from limpet backup; - is standard input. URL is a bucket or a directory, as for "+
-		"--backup-to. With --at or --list it defaults to this server's.")
-	f.Operands("FILE|URL", 0, 1)
+	f := flags.New("limpet restore", restoreHelp)
+	f.Operands("URL|FILE", 0, 1)
 	var data string
 	f.String(&data, "data", "", "DIR", dataHelp)
 	var list bool
 	r := recovery.Request{Game: a.name, Command: a.program.Name}
-	f.String(new(string), "at", "", "TIME", "restore the last remote backup up to this time: an age like 90m, or a date like "+
+	f.String(new(string), "at", "", "TIME", "return every room to the last backup up to this time: now, an age like 90m, or a date like "+
 		"2026-12-30T14:00Z", func(text string) (err error) {
-		r.At, err = flags.ParseTime(text, time.Now())
+		if r.At = time.Now(); text != "now" {
+			r.At, err = flags.ParseTime(text, time.Now())
+		}
 		return err
 	})
 	f.String(&r.Key, "backup-key", "", "FILE", "the key from limpet backup --print-key, or a file with it; defaults to this server's")
-	f.Bool(&list, "list", "list the times of the remote backups, and change nothing")
+	f.Bool(&list, "list", "list the times of the backups, and change nothing")
 	f.Bool(&r.TestCopy, "test-copy", "make a copy for testing, which never writes to a bucket, and sends no alert or heartbeat")
 	f.Bool(&r.AllDeletions, "all-deletions", "also delete the users whom another server has deleted since the backup")
+	f.String(new(string), "redis", "", "URL", "the Redis for the rooms; defaults to this server's")
+	new(daemon.RedisTLS).Register(f)
 	if status, ok := std.Parse(f, args); !ok {
 		return status
 	}
 	if err := checkSystem(); err != nil {
 		return f.Bad(err)
 	}
-	found, err := datadir.Find(a.name, data)
-	if err == nil && found.Dir == "" {
-		found.Dir, err = a.dataDir(data)
-	}
+	t, err := a.findRestoreTarget(data, f.Environment())
 	if err != nil {
 		return std.Status("restore", err)
 	}
-	r.Dir, r.From = found.Dir, strings.Join(f.Args(), "")
-	switch selects := list || !r.At.IsZero(); {
-	case r.From == "" && !selects && !offsite.DefaultOf(r.Dir).HasOwnKey():
-		return f.Bad(errors.New("want FILE or URL"))
-	case selects && !isRemote(r.From):
-		return f.Bad(fmt.Errorf("--at and --list need a bucket or a directory, and %s is neither", r.From))
+	operand := strings.Join(f.Args(), "")
+	r.Dir, r.FindRedis = t.dir, t.findRedis
+	if r.From = cmp.Or(operand, variable("backup-to"), t.installed.Get("backup-to")); r.From == "off" {
+		r.From = ""
+	}
+	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP) // to remove what it has unpacked
+	defer stop()
+	switch store := storeIn(operand); {
+	case (list || !r.At.IsZero()) && (store != "" || !isRemote(r.From)):
+		return f.Bad(fmt.Errorf("--at and --list need a bucket or a directory with backups, and %s is neither", r.From))
+	case store != "" && t.given.Get("redis") == "":
+		return f.Bad(fmt.Errorf("%s has a store, not backups: to copy that to Redis, set --redis", operand))
+	case store != "":
+		return std.Status("restore", restoreStore(ctx, store, t.given, std.Out))
 	case list:
 		return std.Status("restore", printBackups(ctx, r, std.Out))
 	}
-	return std.Status("restore", restore(ctx, r, std))
+	return std.Status("restore", t.restore(ctx, r, std))
+}
+
+// storeIn returns the SQLite store that a directory is or has, or "".
+func storeIn(dir string) string {
+	for _, store := range []string{dir, filepath.Join(dir, datadir.Store)} {
+		if dir != "" && backup.HasStore(store) {
+			return store
+		}
+	}
+	return ""
+}
+
+func restoreStore(ctx context.Context, store string, given offsite.Settings, out io.Writer) error {
+	redis, err := redisOf(given)
+	if err == nil {
+		err = copyToRedis(ctx, store, redis, out)
+	}
+	if err == nil {
+		_, err = fmt.Fprintf(out, "Start the hosts with --redis, and with the same keys. The store in %s is unchanged: do not use both.\n", store)
+	}
+	return err
+}
+
+// showProgress returns a function that prints a number of rooms every few seconds.
+func showProgress(out io.Writer) func(rooms int) {
+	last := time.Now()
+	return func(rooms int) {
+		if time.Since(last) >= 2*time.Second {
+			last = time.Now()
+			_, _ = fmt.Fprintf(out, "%d rooms so far\n", rooms)
+		}
+	}
 }
 
 // isRemote reports whether the operand of restore, which may be empty, names remote backups.
@@ -80,8 +131,30 @@ func printBackups(ctx context.Context, r recovery.Request, out io.Writer) error 
 	return err
 }
 
-// restore completes a request, whose From is the command's operand, and carries it out.
-func restore(ctx context.Context, r recovery.Request, std cli.Streams) error {
+// restore completes a request, and carries it out.
+func (t restoreTarget) restore(ctx context.Context, r recovery.Request, std cli.Streams) (err error) {
+	switch {
+	case isRemote(r.From):
+		r.Build = selfID()
+	case r.From == "-":
+		r.File = func() (io.ReadCloser, error) { return io.NopCloser(std.In), nil }
+	default:
+		r.File = func() (io.ReadCloser, error) { return os.Open(r.From) }
+	}
+	r.Progress = showProgress(std.Out)
+	say := func(text string) { _, _ = fmt.Fprintln(std.Out, text) }
+	if r.Scratch = variable("backup-dir"); t.isServer() || t.isBareStore() {
+		r.Scratch = string(t.dir)
+	}
+	if r.RoomsOnly, err = t.needsOnlyRooms(ctx, r); err != nil {
+		return err
+	}
+	if r.RoomsOnly {
+		if t.isBareStore() || !t.isServer() {
+			r.Store = string(t.dir)
+		}
+		return applyRestore(ctx, r, say)
+	}
 	lock, err := lockData(r.Dir)
 	if err != nil {
 		return err
@@ -98,16 +171,26 @@ func restore(ctx context.Context, r recovery.Request, std cli.Streams) error {
 		return err
 	}
 	r.UID, r.GID = owner(info)
-	switch {
-	case isRemote(r.From):
-		r.Build = selfID()
-	case r.From == "-":
-		r.File = func() (io.ReadCloser, error) { return io.NopCloser(std.In), nil }
-	default:
-		r.File = func() (io.ReadCloser, error) { return os.Open(r.From) }
-	}
-	say := func(text string) { _, _ = fmt.Fprintln(std.Out, text) }
 	return service{name: r.Game, data: r.Dir}.keepRestored(func() error { return applyRestore(ctx, r, say) })
+}
+
+// needsOnlyRooms reports whether the server has all else, or needs nothing else.
+func (t restoreTarget) needsOnlyRooms(ctx context.Context, r recovery.Request) (bool, error) {
+	switch hasSecrets := t.dir.Has(datadir.ClusterKey) && recovery.CheckFinished(t.dir) == nil; {
+	case r.TestCopy && recovery.IsDatabase(r.From):
+		return false, errors.New("a test copy needs a backup of a whole server, and this file has only rooms")
+	case r.TestCopy:
+		return false, nil
+	case t.isBareStore(), recovery.IsDatabase(r.From), t.usesRedis() && t.state != nil && hasSecrets:
+		return true, nil
+	case r.File != nil, t.isServer(), t.given.Get("data") != "":
+		return false, nil
+	}
+	ofCluster, err := recovery.IsOfCluster(ctx, r)
+	if t.usesRedis() {
+		return ofCluster, err
+	}
+	return ofCluster, nil // the restore meets the error again, and keeps a new server from starting without rooms
 }
 
 func applyRestore(ctx context.Context, r recovery.Request, say lines) error {
@@ -122,11 +205,14 @@ func applyRestore(ctx context.Context, r recovery.Request, say lines) error {
 	if err != nil {
 		return err
 	}
-	if report.Replaced == "" {
-		say.printf("restored %s", r.Dir)
-	} else {
-		say.printf("restored %s; the previous data is in %s", r.Dir, report.Replaced)
+	result := "restored"
+	if report.Dir {
+		result += " " + string(r.Dir)
 	}
+	if report.Replaced != "" {
+		result += "; the previous data is in " + report.Replaced
+	}
+	say(result)
 	for _, note := range report.Notes {
 		say(note)
 	}

@@ -53,14 +53,12 @@ func (s *settings) checkStore(dir datadir.Dir) error {
 		return checkDatabase(dir)
 	case ran && last.Redis:
 		return s.checkOtherRedis(dir, last.RedisAt)
-	case !ran && !absent(dir.Path(datadir.RestoredRooms)):
-		return s.checkRestoredRedis(dir.Path(datadir.RestoredRooms))
 	case awaitsRedis:
 		return s.withRedis(func(ctx context.Context, target *redisstore.Store) error {
 			if found, err := hasRooms(ctx, target); found || err != nil {
 				return err
 			}
-			return fmt.Errorf("it has no rooms: restore Redis too, or remove %s to start without them", dir.Path(datadir.RoomsInRedis))
+			return fmt.Errorf("it has no rooms: run limpet restore with this --redis, or remove %s to start without them", dir.Path(datadir.RoomsInRedis))
 		})
 	}
 	return s.checkCopy(dir, ran)
@@ -154,23 +152,13 @@ func (s *settings) checkOtherRedis(dir datadir.Dir, last string) error {
 	})
 }
 
-// checkRestoredRedis rejects an empty Redis on a machine to which a restore has brought a copy of the rooms.
-func (s *settings) checkRestoredRedis(rooms string) error {
-	return s.withRedis(func(ctx context.Context, target *redisstore.Store) error {
-		if found, err := hasRooms(ctx, target); found || err != nil {
-			return err
-		}
-		return fmt.Errorf("it has no rooms: run limpet copy-store --data %s, or remove that to start without them", rooms)
-	})
-}
-
 // checkCopy rejects a Redis without the rooms of the embedded store. If the server last ran on that store, the copy must
 // also have the room that started last there, which an earlier trial has not.
 func (s *settings) checkCopy(dir datadir.Dir, ranOnIt bool) error {
 	if absent(databaseIn(dir)) {
 		return nil
 	}
-	wayOut := fmt.Sprintf("stop the server and run limpet copy-store, or move %s away to start without its rooms", dir.Path(datadir.Store))
+	wayOut := fmt.Sprintf("stop the server and run limpet restore %[1]s --redis URL, or move %[1]s away to start without its rooms", dir.Path(datadir.Store))
 	latest, err := latestClaim(dir.Path(datadir.Store))
 	if err != nil {
 		return fmt.Errorf("%w: %s", err, wayOut)

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/limpet-games/limpet/internal/backup/recovery"
 	"github.com/limpet-games/limpet/internal/node/flags"
-	"github.com/limpet-games/limpet/internal/storedump"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/snapshot"
@@ -40,10 +40,7 @@ func TestServerNeverLeavesItsRoomsBehind(t *testing.T) {
 		must(t, errors.Join(err, s.Shut()))
 	}
 	copyTo := func(url string) {
-		must(t, sqlitestore.Export(ctx, dir.Path(datadir.Store), func(from storedump.Source) error {
-			_, _, err := redisstore.Import(ctx, url, redisstore.Config{}, from, func(storedump.Progress) {})
-			return err
-		}))
+		must(t, copyToRedis(ctx, dir.Path(datadir.Store), recovery.Redis{URL: url}, t.Output()))
 	}
 	must(t, os.WriteFile(dir.Path(datadir.RoomsInRedis), nil, 0o600))
 	expect("restored without its Redis", "", "set --redis")
@@ -55,14 +52,14 @@ func TestServerNeverLeavesItsRoomsBehind(t *testing.T) {
 	must(t, dir.WriteState(datadir.State{}))
 	expect("without its database", "", "is missing")
 	play(1)
-	expect("without a copy", url, "copy-store")
+	expect("without a copy", url, "--redis URL")
 	copyTo(url)
 	play(2)
-	expect("with a trial copy", url, "copy-store")
+	expect("with a trial copy", url, "--redis URL")
 	copyTo(url)
 	expect("with a copy", url, "")
 	must(t, os.Remove(dir.Path(datadir.StateFile)))
-	expect("restored on a new machine", url+"/1", "copy-store")
+	expect("restored on a new machine", url+"/1", "--redis URL")
 
 	must(t, dir.WriteState(datadir.State{Redis: true}))
 	expect("another Redis than that of 0.10.0", url+"/1", "has no rooms")

@@ -51,9 +51,15 @@ func ReadLasting(ctx context.Context, dir string) (Lasting, error) {
 	if err != nil {
 		return Lasting{}, err
 	}
+	l, err := LastingOf(ctx, store)
+	return l, errors.Join(err, store.Shut())
+}
+
+// LastingOf is like ReadLasting, for a store that is open.
+func LastingOf(ctx context.Context, store snapshot.Tables) (Lasting, error) {
 	deletions, deletionsErr := deletion.Export(ctx, store)
 	bans, bansErr := access.Export(ctx, store)
-	return Lasting{Deletions: deletions, Bans: bans}, errors.Join(deletionsErr, bansErr, store.Shut())
+	return Lasting{Deletions: deletions, Bans: bans}, errors.Join(deletionsErr, bansErr)
 }
 
 // LastingIn reads the SQLite store that a restore is about to replace. That may be missing or damaged, which must not
@@ -76,7 +82,7 @@ func (l Lasting) AddTo(ctx context.Context, store snapshot.Tables, notes *Notes)
 		return fmt.Errorf("keep deleted users out of the restored store: %w", err)
 	}
 	if users > 0 {
-		notes.Addf("%s deleted since the backup will be deleted again when the hosts start", english.Plural(users, "user", ""))
+		notes.Addf("%s deleted since the backup will be deleted again by the hosts", english.Plural(users, "user", ""))
 	}
 	changes, err := access.Import(ctx, store, l.Bans, l.MayLift)
 	if err != nil {
@@ -98,23 +104,4 @@ func noteAccounts(ctx context.Context, store snapshot.Tables, notes *Notes) erro
 			"Repeat any limpet sign-out that matters.")
 	}
 	return nil
-}
-
-// RestoreStore replaces the SQLite store in dir with a backup of it. kept is the new name of the previous database, if any.
-func RestoreStore(ctx context.Context, file, dir string) (kept string, notes Notes, err error) {
-	lasting := LastingIn(ctx, dir, &notes) // it lifts no ban, because the file may be of another cluster
-	if kept, err = sqlitestore.Restore(ctx, file, dir); err != nil {
-		return "", nil, err
-	}
-	if lasting.Deletions == nil && lasting.Bans == nil {
-		// Only a note depends on this. Reading leaves the schema of an earlier release as it is.
-		if store, err := sqlitestore.OpenReadOnly(ctx, dir, sqlitestore.Config{}); err == nil {
-			_, _ = noteAccounts(ctx, store, &notes), store.Shut()
-		}
-		return kept, notes, nil
-	}
-	if err := WithTables(ctx, dir, func(store snapshot.Tables) error { return lasting.AddTo(ctx, store, &notes) }); err != nil {
-		return kept, notes, fmt.Errorf("the backup is restored, and the previous store is kept as %s, but: %w", kept, err)
-	}
-	return kept, notes, nil
 }

@@ -15,7 +15,16 @@ type Source interface {
 	// ID returns the store ID.
 	ID() string
 	// Each calls f for every record, in the same order each time, and stops at the first error. f may keep the record.
+	// Rooms and their entries come last.
 	Each(ctx context.Context, f func(Record) error) error
+}
+
+// Target is a store that can take what it lacks from another, while hosts write to it.
+type Target interface {
+	// AddMissing stores the records that the store lacks, and returns the number of rooms among them. It lacks a room unless it
+	// has that with state, in the record's epoch or a later one. Each room is stored atomically with its entries. The records
+	// must be of the kinds that [Live] has, without rows.
+	AddMissing(ctx context.Context, records []Record) (rooms int, err error)
 }
 
 // Record is one of the types of this package that describe stored data.
@@ -35,7 +44,7 @@ type Room struct {
 	Note           []byte
 }
 
-// Entry is a journal entry. A room's entries come in order, and before the room.
+// Entry is a journal entry. A room's entries come in order, directly before the room.
 type Entry struct {
 	Room  wire.RoomID
 	Index int64 // 0 for the first after the checkpoint
@@ -99,6 +108,23 @@ func (Receipts) record()        {}
 func (Copy) record()            {}
 func (Row) record()             {}
 func (Lease) record()           {}
+
+// Size returns the bytes of a record's data, if that can be large.
+func Size(record Record) int {
+	switch r := record.(type) {
+	case Room:
+		return len(r.Data) + len(r.Previous)
+	case Entry:
+		return len(r.Data)
+	case Reminder:
+		return len(r.Data)
+	case Receipts:
+		return len(r.Data)
+	case Copy:
+		return len(r.Data)
+	}
+	return 0
+}
 
 // Totals counts records.
 type Totals struct {

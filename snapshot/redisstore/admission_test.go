@@ -156,7 +156,7 @@ func TestNoNewStoreOnAVolatileRedis(t *testing.T) {
 		}
 	}
 	err := sqlitestore.Export(ctx, sampleStore(t), func(from storedump.Source) error {
-		_, _, err := Import(ctx, url, plain.cfg, from, func(storedump.Progress) {})
+		_, _, err := importInto(ctx, url, plain.cfg, from, func(storedump.Progress) {})
 		return err
 	})
 	if !errors.Is(err, ErrVolatile) {

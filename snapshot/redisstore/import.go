@@ -19,26 +19,30 @@ const (
 	importBytes = 4 << 20
 )
 
-// Import copies another store to the Redis at a URL and verifies the copy, for limpet copy-store. It returns what it
-// copied, and the warnings of [Store.Inspect]. It calls progress after each round trip.
-//
-// The prefix must have no running hosts, and no data other than an earlier copy of the same store that no host has
-// used, which is replaced. So a failed import can be repeated. Until one succeeds, Inspect rejects the Redis.
-func Import(ctx context.Context, rawURL string, cfg Config, from storedump.Source,
-	progress func(storedump.Progress)) (copied storedump.Totals, warnings []string, err error) {
-	s, err := newStore(rawURL, cfg, importTimeout)
+// OpenTarget opens the Redis at a URL for a restore or for [Store.Import], whose calls may take long. It returns the warnings
+// of [Store.Inspect], and writes nothing.
+func OpenTarget(ctx context.Context, rawURL string, cfg Config) (s *Store, warnings []string, err error) {
+	if s, err = newStore(rawURL, cfg, importTimeout); err != nil {
+		return nil, nil, err
+	}
+	if warnings, err = s.inspectServers(ctx); err == nil {
+		err = explained(s.checkNewStore(ctx))
+	}
 	if err != nil {
-		return copied, nil, err
+		return nil, nil, errors.Join(err, s.Shut())
 	}
-	defer func() { err = errors.Join(err, s.Shut()) }()
-	if warnings, err = s.inspectServers(ctx); err != nil {
-		return copied, nil, err
-	}
-	if err := s.checkNewStore(ctx); err != nil {
-		return copied, warnings, explained(err)
-	}
-	if err := s.beginImport(ctx, from.ID()); err != nil {
-		return copied, warnings, explained(err)
+	return s, warnings, nil
+}
+
+// Import copies another store to this one and verifies the copy. It returns what it copied, and calls progress after each
+// round trip.
+//
+// No host may be running. Unless replace is set, the store must have no data other than an earlier copy of the same source
+// that no host has used. So a failed import can be repeated. Until one succeeds, Inspect rejects the Redis.
+func (s *Store) Import(ctx context.Context, from storedump.Source, replace bool,
+	progress func(storedump.Progress)) (copied storedump.Totals, err error) {
+	if err := s.beginImport(ctx, from.ID(), replace); err != nil {
+		return copied, explained(err)
 	}
 	im := importer{store: s, from: from, progress: progress, now: time.Now()}
 	if _, err = im.pass(ctx, false); err == nil {
@@ -48,9 +52,9 @@ func Import(ctx context.Context, rawURL string, cfg Config, from storedump.Sourc
 		err = s.endImport(ctx, from.ID())
 	}
 	if err != nil {
-		return copied, warnings, fmt.Errorf("the copy is incomplete, and must be repeated: %w", explained(err))
+		return copied, fmt.Errorf("the copy is incomplete, and must be repeated: %w", explained(err))
 	}
-	return copied, warnings, nil
+	return copied, nil
 }
 
 // importer reads a source twice: to write it, and to compare it with what Redis then holds.

@@ -98,7 +98,7 @@ func (im *importer) stepsOf(record storedump.Record) ([]step, error) {
 			setScore(keys[3], who, r.Written.Add(versionTTL)), expire(keys[3], versionTTL),
 		}, nil
 	case storedump.Receipts:
-		key, field := s.receiptsKey(r.Room), fmt.Sprintf("%d:%d", max(1, r.Expires.UnixMilli()), r.ID)
+		key, field := s.receiptsKey(r.Room), receiptsField(r.ReceiptBatch)
 		return []step{setFields(key, field, string(r.Data)), expire(key, r.Expires.Sub(im.now))}, nil
 	case storedump.Copy:
 		key := s.copiesKey(r.Room)
@@ -115,13 +115,33 @@ func (im *importer) stepsOf(record storedump.Record) ([]step, error) {
 	return nil, fmt.Errorf("cannot import a record of type %T", record)
 }
 
-func (im *importer) roomSteps(r storedump.Room) (steps []step) {
-	s, bit := im.store, map[bool]string{false: "0", true: "1"}
-	key := s.roomKey(r.Claim.Room)
+// roomFields returns the fields of a room's hash and their values in turn, except for its checkpoints.
+func roomFields(r storedump.Room) []string {
+	bit := map[bool]string{false: "0", true: "1"}
 	fields := []string{
 		"inc", decimal(r.Claim.Incarnation), "epoch", decimal(r.Claim.Epoch), "nonce", decimal(r.Claim.Nonce),
 		"holder", string(r.Holder), "seq", decimal(r.Seq), "created", bit[r.Created], "owed", bit[r.Owed],
 	}
+	if r.Data != nil {
+		fields = append(fields, "len", strconv.Itoa(len(r.Data)))
+	}
+	if last := r.Base + r.Entries; last > 0 {
+		fields = append(fields, "jbase", decimal(r.Base), "jlast", decimal(last))
+	}
+	if r.Mended > 0 {
+		fields = append(fields, "mended", decimal(r.Mended))
+	}
+	if r.Noted > 0 {
+		fields = append(fields, "noted", decimal(r.Noted), "note", string(r.Note))
+	}
+	if !r.Closed.IsZero() {
+		fields = append(fields, "closed", "1")
+	}
+	return fields
+}
+
+func (im *importer) roomSteps(r storedump.Room) (steps []step) {
+	key, fields := im.store.roomKey(r.Claim.Room), roomFields(r)
 	checkpoint := func(data []byte, inline, pointer, name string) {
 		if len(data) > inlineLimit {
 			blob := key + ":blob:copy:" + name // unlike any key that a save chooses
@@ -132,21 +152,15 @@ func (im *importer) roomSteps(r storedump.Room) (steps []step) {
 	}
 	checkpoint(r.Data, "data", "blob", "last")
 	checkpoint(r.Previous, "pdata", "pblob", "previous")
-	if r.Data != nil {
-		fields = append(fields, "len", strconv.Itoa(len(r.Data)))
-	}
-	if last := r.Base + r.Entries; last > 0 {
-		fields = append(fields, "jbase", decimal(r.Base), "jlast", decimal(last))
+	if r.Base+r.Entries > 0 {
 		steps = append(steps, step{read: []any{"LLEN", key + journalOf}, holds: is(int64(r.Entries))})
 	}
-	if r.Mended > 0 {
-		fields = append(fields, "mended", decimal(r.Mended))
+	if steps = append(steps, setFields(key, fields...)); r.Closed.IsZero() {
+		return steps
 	}
-	if r.Noted > 0 {
-		fields = append(fields, "noted", decimal(r.Noted), "note", string(r.Note))
-	}
-	if r.Closed.IsZero() {
-		return append(steps, setFields(key, fields...))
-	}
-	return append(steps, setFields(key, append(fields, "closed", "1")...), expire(key, r.Closed.Add(tombstone).Sub(im.now)))
+	return append(steps, expire(key, r.Closed.Add(tombstone).Sub(im.now)))
+}
+
+func receiptsField(b snapshot.ReceiptBatch) string {
+	return fmt.Sprintf("%d:%d", max(1, b.Expires.UnixMilli()), b.ID)
 }

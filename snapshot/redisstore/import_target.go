@@ -29,7 +29,7 @@ func (s *Store) guardKey() string {
 // sourceKey returns the key that holds the ID of the imported store.
 func (s *Store) sourceKey() string { return "{" + s.cfg.Prefix + "}:copy" }
 
-var errIncompleteCopy = fmt.Errorf("%w: it holds an incomplete copy of another store: wait for limpet copy-store, or run it again",
+var errIncompleteCopy = fmt.Errorf("%w: it holds an incomplete copy of another store: wait for limpet restore or install, or run that again",
 	ErrUnsuitable)
 
 // importState returns the ID of the store that was imported last, if any, and whether that import is incomplete.
@@ -99,6 +99,7 @@ type survey struct {
 	data string // one key with data, if any
 	used bool   // a host has connected
 	live bool   // a host is running
+	room bool   // there is a room, or the tombstone of one
 }
 
 func (s *Store) survey(ctx context.Context) (found survey, err error) {
@@ -106,7 +107,8 @@ func (s *Store) survey(ctx context.Context) (found survey, err error) {
 		for _, key := range keys {
 			switch s.classOf(key) {
 			case dataKey:
-				found.data = key
+				_, isRoom := s.roomOf(key)
+				found.data, found.room = key, found.room || isRoom
 			case hostKey:
 				found.used = true
 			case leaseKey:
@@ -142,8 +144,8 @@ func (s *Store) remove(ctx context.Context, classes ...keyClass) error {
 
 const useAnother = "use an empty Redis or database, or add another prefix=NAME to the URL"
 
-// beginImport checks that nothing would be lost, and leaves an empty store that is marked as an incomplete copy.
-func (s *Store) beginImport(ctx context.Context, source string) error {
+// beginImport checks that nothing would be lost unasked, and leaves an empty store that is marked as an incomplete copy.
+func (s *Store) beginImport(ctx context.Context, source string, replace bool) error {
 	last, incomplete, err := s.importState(ctx)
 	if err != nil {
 		return err
@@ -154,6 +156,7 @@ func (s *Store) beginImport(ctx context.Context, source string) error {
 		return err
 	case found.live:
 		return errors.New("hosts are running on this Redis: stop them, or " + useAnother)
+	case replace:
 	case found.data != "" && last != source:
 		return fmt.Errorf("this Redis already holds another store, with keys such as %q: %s", found.data, useAnother)
 	case found.data != "" && found.used && !incomplete:
@@ -161,7 +164,7 @@ func (s *Store) beginImport(ctx context.Context, source string) error {
 	}
 	// A repeated import begins with deletions, which even a full Redis accepts.
 	p := s.client.Pipeline()
-	if !incomplete && found.used { // by hosts that stored nothing
+	if !incomplete && found.used {
 		p.Unlink(ctx, s.guardKey())
 	}
 	if !incomplete {

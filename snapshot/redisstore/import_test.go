@@ -161,7 +161,7 @@ func importFrom(ctx context.Context, dir, url string, cfg Config, progress func(
 	}
 	err = sqlitestore.Export(ctx, dir, func(from storedump.Source) (err error) {
 		cfg.AssumeDurable = true
-		got, _, err = Import(ctx, url, cfg, from, progress)
+		got, _, err = importInto(ctx, url, cfg, from, progress)
 		return err
 	})
 	return got, err
@@ -327,4 +327,13 @@ func TestInterruptedImportIsRepeated(t *testing.T) {
 	if got, err := s.Table(ctx, "access", 0); err != nil || len(got.Rows) != 1 {
 		t.Errorf("%+v, %v", got, err)
 	}
+}
+
+func importInto(ctx context.Context, url string, cfg Config, from storedump.Source, progress func(storedump.Progress)) (storedump.Totals, []string, error) {
+	s, warnings, err := OpenTarget(ctx, url, cfg)
+	if err != nil {
+		return storedump.Totals{}, nil, err
+	}
+	copied, err := s.Import(ctx, from, false, progress)
+	return copied, warnings, errors.Join(err, s.Shut())
 }

@@ -19,7 +19,7 @@ import (
 // A store belongs to one cluster, which it knows by its name and its secrets. A host that differs in either is refused while
 // the owner's hosts run. Once they have stopped, one of the two may change, but not both.
 //
-// No backup by Limpet includes the record, so a store that copy-store has filled belongs to the first cluster that uses it. So
+// No backup by Limpet includes the record, so a store that was imported belongs to the first cluster that uses it. So
 // does a store of a release that kept no record.
 
 // Owner identifies a cluster.

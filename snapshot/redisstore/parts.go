@@ -314,7 +314,7 @@ func (s *Store) queueReminder(ctx context.Context, p redis.Pipeliner, part store
 	}
 }
 
-// Imported reports whether limpet copy-store has filled the store.
+// Imported reports whether [Store.Import] has filled the store.
 func (s *Store) Imported(ctx context.Context) (bool, error) {
 	source, _, err := s.importState(ctx)
 	return source != "", explained(err)

@@ -18,11 +18,22 @@ func (s *Store) Used(ctx context.Context) (bool, error) {
 	return kind == "string", nil
 }
 
-// InUse reports whether a host is running on the store. It scans all keys, and changes nothing.
-func (s *Store) InUse(ctx context.Context) (bool, error) {
+// Use says how a store is used.
+type Use struct {
+	HasRooms   bool // open or closed
+	HasHosts   bool // that are running
+	Incomplete bool // an import has not ended
+}
+
+// Use scans all keys, and changes nothing.
+func (s *Store) Use(ctx context.Context) (u Use, err error) {
 	found, err := s.survey(ctx)
-	if err != nil {
-		return false, fmt.Errorf("look for running hosts: %w", explained(err))
+	if err == nil {
+		_, u.Incomplete, err = s.importState(ctx)
 	}
-	return found.live, nil
+	if err != nil {
+		return u, fmt.Errorf("look for rooms and running hosts: %w", explained(err))
+	}
+	u.HasRooms, u.HasHosts = found.room, found.live
+	return u, nil
 }

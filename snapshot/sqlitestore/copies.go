@@ -11,7 +11,7 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// roomCopies is not covered by the schema version. Because of the underscore, copy-store of 0.10.0 skips the table
+// roomCopies is not covered by the schema version. Because of the underscore, an export by 0.10.0 skips the table
 // instead of rejecting the file.
 const roomCopies = `
 CREATE TABLE IF NOT EXISTS _room_copy (

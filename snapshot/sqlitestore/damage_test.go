@@ -135,7 +135,7 @@ func (sp *specimen) play(t *testing.T, file []byte) (harmed, stopped int) {
 	ctx := wait.Context(t)
 	s, err := Open(ctx, dirWith(t, file), Config{})
 	if err != nil {
-		if !strings.Contains(err.Error(), "repair-store") {
+		if !strings.Contains(err.Error(), "limpet restore") {
 			t.Error(err)
 		}
 		return len(sp.rooms), len(sp.rooms)
@@ -302,7 +302,7 @@ func TestBackupSavesWhatIsReadable(t *testing.T) {
 			page--
 		}
 		dir, file := dirWith(t, sp.withPage(page, nil)), filepath.Join(t.TempDir(), "backup")
-		if err := Export(wait.Context(t), dir, nil); err == nil || !strings.Contains(err.Error(), "repair-store") {
+		if err := Export(wait.Context(t), dir, nil); err == nil || !strings.Contains(err.Error(), "limpet restore") {
 			t.Errorf("export: %v", err)
 		}
 		host := mustOpen(t, dir)

@@ -15,7 +15,7 @@ import (
 	"github.com/limpet-games/limpet/snapshot"
 )
 
-// Export checks the store in dir and passes its contents to use, for limpet copy-store. It does not change them. If
+// Export checks the store in dir and passes its contents to use, for a restore or a move to Redis. It does not change them. If
 // hosts use the store, the error wraps [ErrInUse]; and none can open it until use returns.
 func Export(ctx context.Context, dir string, use func(storedump.Source) error) error {
 	e, err := openExport(ctx, dir)
@@ -45,7 +45,7 @@ func openExport(ctx context.Context, dir string) (*export, error) {
 		return nil, err
 	}
 	if err := checkSound(ctx, path); isDamage(err) {
-		return nil, fmt.Errorf("%w: run limpet repair-store first", plain(err))
+		return nil, fmt.Errorf("%w: repair it with limpet restore first", plain(err))
 	} else if err != nil {
 		return nil, err
 	}
@@ -83,7 +83,7 @@ func (e *export) inspect(ctx context.Context) error {
 		return err
 	}
 	return e.each(ctx, `SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'sqlite_*'
-		AND name NOT IN ('mark', 'spool', 'spooled', 'spool_writer')`, func(rows *sql.Rows) error {
+		AND name NOT IN ('mark', 'journal', 'spool', 'spooled', 'spool_writer')`, func(rows *sql.Rows) error {
 		var name string
 		if err := rows.Scan(&name); err != nil {
 			return err
@@ -97,8 +97,8 @@ func (e *export) inspect(ctx context.Context) error {
 	})
 }
 
-func (e *export) each(ctx context.Context, query string, f func(*sql.Rows) error) (err error) {
-	rows, err := e.QueryContext(ctx, query)
+func (e *export) each(ctx context.Context, query string, f func(*sql.Rows) error, args ...any) (err error) {
+	rows, err := e.QueryContext(ctx, query, args...)
 	if err != nil {
 		return err
 	}
@@ -121,13 +121,19 @@ func (e *export) Each(ctx context.Context, f func(storedump.Record) error) error
 			continue
 		}
 		var failed error
+		use := func(record storedump.Record) error {
+			failed = f(record)
+			return failed
+		}
 		err := e.each(ctx, r.query, func(rows *sql.Rows) error {
 			record, err := r.scan(rows)
+			if room, ok := record.(storedump.Room); ok && err == nil && room.Entries > 0 {
+				err = e.eachEntry(ctx, room, use)
+			}
 			if err != nil {
 				return err
 			}
-			failed = f(record)
-			return failed
+			return use(record)
 		})
 		if failed != nil {
 			return failed
@@ -146,20 +152,7 @@ type tableReader struct {
 }
 
 func (e *export) readers() []tableReader {
-	var last storedump.Entry
 	return []tableReader{
-		{"journal", "SELECT name, entry FROM journal CROSS JOIN room USING (name) WHERE n > base ORDER BY journal.name, n", func(rows *sql.Rows) (storedump.Record, error) {
-			var r storedump.Entry
-			err := rows.Scan(&r.Room, &r.Data)
-			if r.Room == last.Room {
-				r.Index = last.Index + 1
-			}
-			last = r
-			return r, err
-		}},
-		{"room", `SELECT name, incarnation, epoch, nonce, holder, seq, created, owed, closed, data, data IS NOT NULL, prev,
-			prev IS NOT NULL, base, (SELECT count(*) FROM journal WHERE journal.name = room.name AND n > base), coalesce(mended, 0), noted, note
-			FROM room ORDER BY rowid`, scanRoom},
 		{"aside", "SELECT name, entry, at, data FROM aside WHERE rowid IN (SELECT max(rowid) FROM aside GROUP BY name, entry, at)",
 			func(rows *sql.Rows) (storedump.Record, error) {
 				var r storedump.Damaged
@@ -199,7 +192,22 @@ func (e *export) readers() []tableReader {
 			err := rows.Scan(&r.Holder, milliseconds{&r.Expires})
 			return r, err
 		}},
+		{"room", `SELECT name, incarnation, epoch, nonce, holder, seq, created, owed, closed, data, data IS NOT NULL, prev,
+			prev IS NOT NULL, base, (SELECT count(*) FROM journal WHERE journal.name = room.name AND n > base), coalesce(mended, 0), noted, note
+			FROM room ORDER BY rowid`, scanRoom},
 	}
+}
+
+// eachEntry calls f for the journal entries of a room.
+func (e *export) eachEntry(ctx context.Context, r storedump.Room, f func(storedump.Record) error) error {
+	entry := storedump.Entry{Room: r.Claim.Room, Index: -1}
+	return e.each(ctx, "SELECT entry FROM journal WHERE name = ? AND n > ? ORDER BY n", func(rows *sql.Rows) error {
+		entry.Index++
+		if err := rows.Scan(&entry.Data); err != nil {
+			return err
+		}
+		return f(entry)
+	}, string(r.Claim.Room), int64(r.Base))
 }
 
 func scanRoom(rows *sql.Rows) (storedump.Record, error) {

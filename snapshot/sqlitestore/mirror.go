@@ -12,7 +12,7 @@ import (
 	"github.com/limpet-games/limpet/internal/storedump"
 )
 
-// Mirror is public only for the remote backups of Redis. It writes the parts of another store to a SQLite store that no
+// Mirror is public only for backups and restores. It writes the parts of another store to a SQLite store that no
 // host uses. It changes only the rows that differ, so a [ChangeLog] has only true changes. It is not safe for concurrent use.
 type Mirror struct {
 	db *ChangeLog // only for its connection and its transactions
@@ -43,7 +43,7 @@ func (m *Mirror) Close() error { return m.db.Close() }
 type mirroredTable struct {
 	kind storedump.PartKind
 	// The statements. selectItems and removeItem are empty if a part has at most one row here.
-	upsert, removeAll, selectItems, removeItem string
+	insert, upsert, removeAll, selectItems, removeItem string
 }
 
 // mirrored returns a table whose primary key is the owner columns, and item unless that is empty. Columns are separated by commas.
@@ -56,6 +56,7 @@ func mirrored(kind storedump.PartKind, table, owner, item, values string) *mirro
 		key += "," + item
 		t.selectItems, t.removeItem = "SELECT "+item+" "+owned, t.removeAll+" AND "+item+" = ?"
 	}
+	t.insert = fmt.Sprintf("INSERT OR IGNORE INTO %s (%s,%s) VALUES (%s)", table, key, values, list(key+","+values))
 	proposed := "excluded." + strings.ReplaceAll(values, ",", ",excluded.")
 	t.upsert = fmt.Sprintf("INSERT INTO %[1]s (%[2]s,%[3]s) VALUES (%[4]s) ON CONFLICT (%[2]s) DO UPDATE SET (%[3]s) = (%[5]s) WHERE (%[3]s) IS NOT (%[5]s)",
 		table, key, values, list(key+","+values), proposed)

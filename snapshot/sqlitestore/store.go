@@ -158,7 +158,7 @@ func (s *Store) prepare(ctx context.Context, noted progress, used bool) error {
 		err = s.checkProgress(ctx, noted)
 	}
 	if isDamage(err) || hasCode(err, sqlite3.SQLITE_NOTADB) {
-		return fmt.Errorf("%w: run limpet repair-store, or restore a backup", err)
+		return fmt.Errorf("%w: run limpet restore", err)
 	}
 	if err != nil {
 		return err

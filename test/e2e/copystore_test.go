@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -42,8 +41,9 @@ func TestStoreMovesToRedis(t *testing.T) {
 	data := t.TempDir()
 	c := startClusterOf(t, cluster.Config{Roomd: roomd, Hosts: 2, Gateways: 1, Data: data,
 		Env: []string{match.ServiceVariable + "=" + service.URL}})
+	programs := map[string]string{"ban": cli, "bans": cli, "restore": program(t, "test/programs/served")}
 	limpet := func(want string, args ...string) error {
-		out, _ := exec.CommandContext(ctx, cli, args...).CombinedOutput()
+		out, _ := exec.CommandContext(ctx, programs[args[0]], args...).CombinedOutput()
 		if !strings.Contains(strings.Join(strings.Fields(string(out)), " "), want) {
 			return fmt.Errorf("limpet %s: no %q in\n%s", args[0], want, out)
 		}
@@ -77,17 +77,14 @@ func TestStoreMovesToRedis(t *testing.T) {
 		})
 	}
 	must(limpet("cheater", "ban", "cheater", "--for", "1h", "--ops", c.Hosts[0].Ops("")))
-	backup, restored := filepath.Join(t.TempDir(), "backup.db"), t.TempDir()
-	must(sqlitestore.Backup(t.Context(), data, backup))
-	must(limpet("in use", "copy-store", "--data", data, "--redis", c.RedisURL()))
+	must(limpet("in use", "restore", data, "--redis", c.RedisURL()))
 	for _, p := range append(c.Gateways, c.Hosts...) { // no process remembers anything
 		p.Signal(syscall.SIGKILL)
 	}
 	player.Close()
 
-	must(limpet("restored", "restore", backup, "--data", restored))
-	must(limpet("verified: rooms 2, closed rooms 2", "copy-store", "--data", restored, "--redis", c.RedisURL()+"?prefix=backup"))
-	must(limpet("task reminders 4, bans and maintenance 1", "copy-store", "--data", data, "--redis", c.RedisURL()))
+	must(limpet("verified: rooms 2, closed rooms 2", "restore", data, "--redis", c.RedisURL()+"?prefix=trial"))
+	must(limpet("task reminders 4, bans and maintenance 1", "restore", data, "--redis", c.RedisURL()))
 	up.Store(true)
 	for _, p := range c.Hosts {
 		p.Change("", "--data=", "--redis", c.RedisURL())
@@ -104,7 +101,7 @@ func TestStoreMovesToRedis(t *testing.T) {
 		return nil
 	})
 	must(limpet("cheater", "bans", "--ops", c.Hosts[0].Ops("")))
-	must(limpet("hosts are running", "copy-store", "--data", data, "--redis", c.RedisURL()))
+	must(limpet("hosts are running", "restore", data, "--redis", c.RedisURL()))
 
 	met(ctx, t, c)
 	player, err = client.Dial(ctx, client.Config{URLs: c.URLs()})

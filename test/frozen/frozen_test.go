@@ -41,7 +41,7 @@ var forms = []struct {
 	{"folder", 7, (*thawed).useFolder},
 	{"redis", 7, (*thawed).fillRedis},
 	{"backup", 9, func(d *thawed) { d.run("restore", "backup.tar.gz", "--data", "data") }},
-	{"database", 9, func(d *thawed) { d.run("limpet", "restore", "backup.db", "--data", "data/store") }},
+	{"database", 9, func(d *thawed) { d.run("restore", "backup.db", "--data", "data/store") }},
 	{"bucket", 11, (*thawed).restoreBucket},
 	{"redis-bucket", 11, (*thawed).restoreToRedis},
 	{"cluster-bucket", 13, (*thawed).restoreToRedis},
@@ -204,9 +204,8 @@ func (d *thawed) restoreBucket() {
 }
 
 func (d *thawed) restoreToRedis() {
-	d.restoreBucket()
 	d.startRedis()
-	d.run("copy-store", "--data", "data/restored-rooms", "--redis", d.redis)
+	d.run("restore", d.path("bucket"), "--backup-key", "backup.key", "--data", "data", "--redis", d.redis)
 }
 
 // rehearse reads the store before any host has migrated it.

@@ -206,8 +206,10 @@ func (g *game) restore(ctx context.Context) error {
 	}
 	log.Print("Redis is lost")
 	g.redis.Signal(syscall.SIGKILL)
-	_ = g.players.Stop() // their last requests get no response
 	if err := g.refill(ctx); err != nil {
+		return err
+	}
+	if err := errors.Join(g.awaitTrades(ctx), g.players.Stop()); err != nil { // nobody has lost a room or a response
 		return err
 	}
 	after, err := g.books(ctx, world.Audit)
@@ -226,28 +228,12 @@ func (g *game) restore(ctx context.Context) error {
 	return g.awaitBackup(ctx)
 }
 
-// refill stops the hosts, restores the newest backup into a new Redis, and starts them again.
+// refill starts an empty Redis, and restores the newest backup into it from a host's pod.
 func (g *game) refill(ctx context.Context) error {
-	if err := operate(ctx, "kubectl", "scale", "statefulset/limpet-hosts", "--replicas", "0"); err != nil {
-		return err
-	}
-	if err := operate(ctx, "kubectl", "wait", "--for", "delete", "pods", "--selector", "app=limpet-hosts", "--timeout", patience.String()); err != nil {
-		return err
-	}
 	if err := g.startRedis(ctx); err != nil {
 		return err
 	}
-	for _, args := range [][]string{
-		{"restore", g.bucket, "--backup-key", g.backupKey, "--data", inDir("restored")},
-		{"copy-store", "--data", inDir("restored/restored-rooms"), "--redis", redisURL},
-	} {
-		out, err := cluster.Output(ctx, "", append([]string{inDir(g.tag())}, args...)...)
-		if err != nil {
-			return err
-		}
-		log.Printf("$ mygame %s\n%s", args[0], out)
-	}
-	if err := operate(ctx, "kubectl", "scale", "statefulset/limpet-hosts", "--replicas", fmt.Sprint(hosts)); err != nil {
+	if err := operate(ctx, "kubectl", "exec", "limpet-hosts-0", "--", "/usr/local/bin/limpet", "restore"); err != nil {
 		return err
 	}
 	return g.awaitSettled(ctx)

@@ -91,7 +91,7 @@ func (r storedRoom) dataOf(w storeWrite) (data []byte, holds bool) {
 	return nil, false
 }
 
-// exportRooms reads a store as `limpet copy-store` does, which includes SQLite's integrity check.
+// exportRooms reads a store as a move to Redis does, which includes SQLite's integrity check.
 func exportRooms(dir string) (stored map[wire.RoomID]storedRoom, err error) {
 	ctx := context.Background()
 	stored = map[wire.RoomID]storedRoom{}

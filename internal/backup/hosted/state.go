@@ -118,3 +118,23 @@ func Progress(ctx context.Context, store snapshot.Tables, order Order) (status a
 	s, err := readState(ctx, store)
 	return s.report.Status, s.Rows[string(order)] != nil, err
 }
+
+// Continue gives a restored store the identity and the standing with which its hosts go on backing up. It ends the term of
+// the leader, if there is one, so that the next one begins with them.
+func Continue(ctx context.Context, store snapshot.Tables, identity []byte, standing remote.Standing) error {
+	rows, err := rowWith(standingRow, standing)
+	if err != nil {
+		return err
+	}
+	rows[offsite.IdentityRow], rows[leaderRow] = identity, nil
+	for range maxConflicts {
+		var s state
+		if s, err = readState(ctx, store); err == nil {
+			err = s.write(ctx, store, rows)
+		}
+		if !errors.Is(err, snapshot.ErrTableChanged) {
+			break
+		}
+	}
+	return err
+}

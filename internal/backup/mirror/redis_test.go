@@ -5,6 +5,7 @@ package mirror
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -139,8 +140,12 @@ func TestEverythingInRedisIsCopied(t *testing.T) {
 			url, _ := storetest.StartRedis(t, "--appendonly", "yes")
 			m.Close()
 			must(t, sqlitestore.Export(t.Context(), m.cfg.Dir, func(from storedump.Source) error {
-				_, _, err := redisstore.Import(t.Context(), url, redisstore.Config{}, from, func(storedump.Progress) {})
-				return err
+				to, _, err := redisstore.OpenTarget(t.Context(), url, redisstore.Config{})
+				if err != nil {
+					return err
+				}
+				_, err = to.Import(t.Context(), from, false, func(storedump.Progress) {})
+				return errors.Join(err, to.Shut())
 			}))
 			wantSame(t, contents(t, m), open(t, url))
 

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path"
 	"strings"
-	"time"
 
 	"github.com/limpet-games/limpet/internal/backup"
 	"github.com/limpet-games/limpet/internal/backup/offsite"
@@ -23,7 +22,7 @@ func (p *Plan) download(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if m.Server != offsite.ServerName(p.req.Dir) {
+	if m.Server != offsite.ServerName(p.req.Dir) && !p.req.RoomsOnly {
 		p.notes.Addf("This backup was made by %s.", display.Printable(m.Server))
 	}
 	p.made = origin{server: m.Server, time: p.Backup.Time}
@@ -37,6 +36,9 @@ func (p *Plan) download(ctx context.Context) error {
 	}
 	if len(m.Damaged) > 0 {
 		p.notes.Addf("The store was damaged, so this backup has an earlier state, or none, of: %s", display.Printable(strings.Join(m.Damaged, ", ")))
+	}
+	if p.req.RoomsOnly {
+		return nil
 	}
 	if err := p.unpackBuild(ctx, m); err != nil {
 		return err
@@ -104,21 +106,13 @@ func (p *Plan) unpackBuild(ctx context.Context, m remote.Manifest) error {
 	return errors.Join(os.Chmod(downloaded, 0o700), os.Rename(downloaded, p.staging.Path(datadir.RestoredBuild, p.req.Game)))
 }
 
-// unpackRooms restores the store. A copy of Redis goes beside it, because Redis may have survived. A test copy must
-// not use that Redis, and so runs on the copy.
+// unpackRooms restores the store.
 func (p *Plan) unpackRooms(ctx context.Context, m remote.Manifest) error {
-	cut := offsite.CutOf(m)
-	if cut != nil && cut.Caveat() != "" {
+	if cut := offsite.CutOf(m); cut != nil && cut.Caveat() != "" {
 		p.notes.Addf("%s", display.Printable(cut.Caveat()))
 	}
-	if cut == nil || p.req.TestCopy {
-		return offsite.FetchStore(ctx, p.source.Repository, m, p.staging.Path(datadir.Store))
+	if p.forHosts && !p.req.RoomsOnly {
+		p.notes.Addf("The secrets of the hosts are in %s.", p.req.Dir.Path(datadir.Secrets))
 	}
-	p.notes.Addf("If Redis is lost, stop the hosts, and fill an empty one with the store of %s: %s copy-store --data %s --redis URL",
-		cut.At.UTC().Format(time.RFC3339), p.req.Command, p.req.Dir.Path(datadir.RestoredRooms))
-	if p.forHosts {
-		p.notes.Addf("Then start the hosts with their usual settings. Their secrets are in %s. They go on backing up about two minutes later.",
-			p.req.Dir.Path(datadir.Secrets))
-	}
-	return offsite.FetchStore(ctx, p.source.Repository, m, p.staging.Path(datadir.RestoredRooms))
+	return offsite.FetchStore(ctx, p.source.Repository, m, p.staging.Path(datadir.Store))
 }

@@ -17,9 +17,7 @@ func (p *Plan) install() (replaced string, err error) {
 		if err := os.WriteFile(p.staging.Path(datadir.RoomsInRedis), nil, 0o600); err != nil {
 			return "", err
 		}
-		if p.staging.Has(datadir.RestoredRooms) {
-			p.adviseOnServe("The rooms were in Redis: pass --redis to serve or install.")
-		} else {
+		if p.redis.URL == "" {
 			p.adviseOnServe("This backup has no rooms, because they were in Redis: pass --redis to serve or install.")
 		}
 	}

@@ -18,9 +18,11 @@ import (
 	"github.com/limpet-games/limpet/snapshot"
 )
 
-// readLater returns the bucket's last backup by the server that has made the restored one, and its head. Each is zero if it
+// laterBackups are the bucket's last backup by the server that has made the restored one, and its head. Each is zero if it
 // is unknown: a bucket that is gone must not prevent the restore of a file.
-func (p *Plan) readLater(ctx context.Context) (bySameServer, head remote.Last) {
+type laterBackups struct{ bySameServer, head remote.Last }
+
+func (p *Plan) readLater(ctx context.Context) (later laterBackups) {
 	ctx, cancel := context.WithTimeout(ctx, offsite.LookupTimeout)
 	defer cancel()
 	err := p.findBucket(ctx)
@@ -29,17 +31,17 @@ func (p *Plan) readLater(ctx context.Context) (bySameServer, head remote.Last) {
 		last, unreadable := p.source.LastOf(ctx, p.source.backups, id.Generation)
 		err = cmp.Or(err, unreadable)
 		if i == len(generations)-1 {
-			head = last
+			later.head = last
 		}
 		if p.isBySameServer(last) {
-			bySameServer = last
+			later.bySameServer = last
 			break
 		}
 	}
 	if err != nil {
 		p.notes.Addf("Users who were deleted or banned after this backup may return, because the newest remote backup is unreadable: %v", err)
 	}
-	return bySameServer, head
+	return later
 }
 
 // findBucket lists the remote backups that a backup file names, if any.
@@ -73,19 +75,21 @@ func (p *Plan) isBySameServer(last remote.Last) bool {
 	return last.ID.Generation == then.Generation || last.Manifest.Server == p.made.server
 }
 
-// keepLasting brings the deletions and the bans of the unpacked store up to date.
-func (p *Plan) keepLasting(ctx context.Context, own bool, bySameServer, head remote.Last) error {
-	dir := p.staging.Path(datadir.Store)
-	if p.staging.Has(datadir.RestoredRooms) {
-		dir = p.staging.Path(datadir.RestoredRooms)
+// lastingOfStore reads the embedded store that the backup replaces.
+func (p *Plan) lastingOfStore(ctx context.Context) backup.Lasting {
+	if p.replacesTestCopy() {
+		return backup.Lasting{}
 	}
+	return backup.LastingIn(ctx, p.req.Store, &p.notes)
+}
+
+// keepLasting brings the deletions and the bans of the unpacked store up to date. local are those of the server's store.
+func (p *Plan) keepLasting(ctx context.Context, local backup.Lasting, later laterBackups) error {
+	dir, bySameServer, head := p.staging.Path(datadir.Store), later.bySameServer, later.head
 	if !backup.HasStore(dir) {
 		return nil
 	}
-	var local backup.Lasting
-	if !p.replacesTestCopy() {
-		local = backup.LastingIn(ctx, p.req.Dir.Path(datadir.Store), &p.notes)
-	}
+	own := p.replacesOwnData() || p.req.RoomsOnly
 	knowsBans := head.Bans != nil || (own && local.Bans != nil)
 	if p.isLater(head) && !knowsBans {
 		p.notes.Addf("The newest backup does not list its bans, so repeat those that you have made since this one.")
@@ -100,7 +104,7 @@ func (p *Plan) keepLasting(ctx context.Context, own bool, bySameServer, head rem
 	}
 	return backup.WithTables(ctx, dir, func(store snapshot.Tables) (err error) {
 		for _, l := range trusted {
-			l.MayLift = true
+			l.MayLift = p.made.identity != "" || !p.req.RoomsOnly // a bare store may be of another cluster
 			err = errors.Join(err, l.AddTo(ctx, store, &p.notes))
 		}
 		for _, l := range others {

@@ -1,13 +1,16 @@
-// Package recovery restores a whole server from a backup file or a remote backup.
+// Package recovery puts a backup into the store that a server uses, and gives a new machine the rest of the server's data.
 //
-//  1. The server's data stays as it is until a whole backup has been unpacked and verified beside it.
-//  2. What a restore replaces is kept.
-//  3. Deletions of users, bans and secrets do not go back in time. Another server's deletions apply only on request.
-//  4. The restored server is a [remote.Copy], unless it replaces the data of the bucket's holder.
-//  5. After a failure, [CheckFinished] keeps a server from starting without rooms, or with a part of the backup.
+//  1. Nothing changes until a whole backup has been unpacked and verified.
+//  2. A store keeps the rooms that it has, and gets back those that it has lost. Only if the operator has chosen a backup does
+//     every room return to that.
+//  3. What a restore replaces on the disk is kept.
+//  4. Deletions of users, bans and secrets do not go back in time. Another server's deletions apply only on request.
+//  5. The restored server is a [remote.Copy], unless it replaces the data of the bucket's holder.
+//  6. After a failure, [CheckFinished] keeps a server from starting without rooms, or with a part of the backup.
 package recovery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,12 +23,22 @@ import (
 	"github.com/limpet-games/limpet/internal/backup/offsite"
 	"github.com/limpet-games/limpet/internal/backup/remote"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 )
 
 // Request asks for a restore.
 type Request struct {
-	Dir      datadir.Dir // the caller holds its lock
+	Dir      datadir.Dir // unless RoomsOnly is set, the caller holds its lock
 	UID, GID int         // of the server's user
+
+	// RoomsOnly leaves Dir as it is, apart from its store. The backup is then unpacked below Scratch, or in the temporary directory.
+	RoomsOnly bool
+	Scratch   string
+	// Store is the directory of the embedded store. It defaults to that of Dir.
+	Store string
+	// FindRedis returns the server's Redis, if it has one. It gets the directories with the settings of the newest backup
+	// and of the restored one. It may be nil.
+	FindRedis func(backups ...datadir.Dir) (Redis, error)
 
 	File func() (io.ReadCloser, error) // opens a backup file; nil for a remote backup
 	From string                        // as given to --backup-to; "" for the server's own
@@ -37,6 +50,14 @@ type Request struct {
 
 	// The executable that restores: its game, its name in advice, and the ID of its build.
 	Game, Command, Build string
+	// Progress is called with the number of rooms that have been written. It may be nil.
+	Progress func(rooms int)
+}
+
+func (r Request) progress(rooms int) {
+	if r.Progress != nil {
+		r.Progress(rooms)
+	}
 }
 
 // Plan is a restore whose backup has been chosen.
@@ -51,10 +72,13 @@ type Plan struct {
 	notes   backup.Notes
 	made    origin          // known once the backup is unpacked
 	before  remote.Standing // of the server whose data is replaced
-	// forHosts is set if the hosts of a cluster will run on the result. They need only its copy of Redis.
+	redis   Redis
+	// forHosts is set if the hosts of a cluster will run on the result. They need only its secrets.
 	forHosts bool
 	// isCarried is set for a file, and for a directory with its own key. The restored server does not back up to those.
 	isCarried bool
+	// noBackups is set if there are none, in which case the embedded store can still be repaired.
+	noBackups error
 }
 
 // origin says who has made a backup, and when.
@@ -65,20 +89,27 @@ type origin struct {
 
 // Report is the result of a restore.
 type Report struct {
-	Replaced string // the directory with the previous data, if there was any
+	Dir      bool   // the whole data directory was restored
+	Replaced string // the file or the directory with the previous data, if that is kept
 	Notes    backup.Notes
 }
 
 // NewPlan chooses the backup. It changes no data, but marks a directory without rooms until a plan has been applied.
 func NewPlan(ctx context.Context, r Request) (_ *Plan, err error) {
-	p := &Plan{req: r, staging: datadir.Dir(r.Dir.Path(datadir.Restoring)), isCarried: r.File != nil}
+	r.Store = cmp.Or(r.Store, r.Dir.Path(datadir.Store))
+	p := &Plan{req: r, isCarried: r.File != nil}
 	if err := p.begin(); err != nil {
 		return nil, err
 	}
 	if r.File != nil {
 		return p, nil
 	}
-	if p.source, err = openSource(ctx, r); err != nil {
+	p.source, err = openSource(ctx, r)
+	if mayRepair := r.At.IsZero() && !r.TestCopy && backup.HasStore(r.Store); mayRepair && errors.Is(err, errNoBackups) {
+		p.noBackups = err
+		return p, nil
+	}
+	if err != nil {
 		return nil, err
 	}
 	if p.source.Key, err = r.readKey(p.source.from); err != nil {
@@ -89,26 +120,77 @@ func NewPlan(ctx context.Context, r Request) (_ *Plan, err error) {
 	return p, err
 }
 
+// isChosen reports whether the operator has asked for a certain backup, to which every room is to return: by its time, or as
+// the file or the directory in which it was carried here.
+func (p *Plan) isChosen() bool {
+	return !p.req.At.IsZero() || p.isCarried && p.source.from != offsite.DefaultOf(p.req.Dir)
+}
+
 // Apply restores the backup. Call it once.
-func (p *Plan) Apply(ctx context.Context) (Report, error) {
+func (p *Plan) Apply(ctx context.Context) (r Report, err error) {
 	p.before, _ = remote.ReadStanding(p.req.Dir.Path(datadir.Remote)) // a damaged directory must not prevent a restore
-	if err := os.RemoveAll(string(p.staging)); err != nil {
-		return Report{}, err
+	if err := p.makeStaging(); err != nil {
+		return r, err
 	}
-	defer func() { _ = os.RemoveAll(string(p.staging)) }() // or the next restore does
-	if err := p.unpack(ctx); err != nil {
-		return Report{}, fmt.Errorf("read the backup: %w", err)
+	defer func() { _ = os.RemoveAll(string(p.staging)) }() // unless it was moved into place
+	var later laterBackups
+	if p.noBackups == nil {
+		if err := p.unpack(ctx); err != nil {
+			return r, fmt.Errorf("read the backup: %w", err)
+		}
+		p.made.identity = remote.IdentityOf(p.staging)
+		later = p.readLater(ctx)
 	}
-	if err := p.adapt(ctx); err != nil {
-		return Report{}, err
+	if err := p.findRedis(ctx, later.head); err != nil {
+		return r, err
 	}
-	replaced, err := p.install()
-	return Report{replaced, p.notes}, err
+	r.Dir = !p.req.RoomsOnly
+	switch {
+	case p.redis.URL != "" && p.noBackups != nil:
+		return r, p.noBackups
+	case p.redis.URL != "":
+		err = errors.Join(p.restoreRedis(ctx, later), os.RemoveAll(p.staging.Path(datadir.Store)))
+	case p.keepsStore():
+		r.Dir = false
+		r.Replaced, err = p.repairStore(ctx, later)
+	default:
+		if err = p.keepLasting(ctx, p.lastingOfStore(ctx), later); err == nil && p.req.RoomsOnly {
+			r.Replaced, err = p.replaceStore(ctx)
+		}
+	}
+	if err == nil && r.Dir {
+		r.Replaced, err = p.restoreDir(ctx, later.head)
+	}
+	r.Notes = p.notes
+	return r, err
+}
+
+func (p *Plan) makeStaging() error {
+	if p.req.RoomsOnly { // without the directory's lock, the name must be new
+		dir, err := os.MkdirTemp(p.req.Scratch, "limpet-restore-")
+		p.staging = datadir.Dir(dir)
+		return err
+	}
+	p.staging = datadir.Dir(p.req.Dir.Path(datadir.Restoring))
+	return os.RemoveAll(string(p.staging))
+}
+
+// findRedis finds out which store the server uses. A test copy must not use its original's Redis.
+func (p *Plan) findRedis(ctx context.Context, head remote.Last) (err error) {
+	if p.req.FindRedis == nil || p.req.TestCopy {
+		return nil
+	}
+	backups := []datadir.Dir{p.staging}
+	if newest := datadir.Dir(p.staging.Path("newest")); p.req.RoomsOnly && p.isLater(head) && p.downloadSecrets(ctx, head.Manifest, newest) == nil {
+		backups = []datadir.Dir{newest, p.staging}
+	}
+	p.redis, err = p.req.FindRedis(backups...)
+	return err
 }
 
 // adviseOnServe adds a note about starting serve on the restored directory, if that is the next step.
 func (p *Plan) adviseOnServe(format string, args ...any) {
-	if !p.forHosts {
+	if !p.forHosts && !p.req.RoomsOnly {
 		p.notes.Addf(format, args...)
 	}
 }
@@ -122,6 +204,10 @@ func (p *Plan) unpack(ctx context.Context) error {
 		return err
 	}
 	defer func() { _ = file.Close() }()
+	if store, ok := file.(*os.File); ok && IsDatabase(store.Name()) {
+		_, err := sqlitestore.Restore(ctx, store.Name(), p.staging.Path(datadir.Store))
+		return err
+	}
 	p.made.time, err = backup.Unpack(ctx, file, p.staging)
 	if errors.Is(err, io.ErrUnexpectedEOF) {
 		return errors.New("the file is truncated\nnothing was changed: copy it again, or restore another backup")
@@ -132,21 +218,19 @@ func (p *Plan) unpack(ctx context.Context) error {
 	return p.keepDestination()
 }
 
-// adapt turns the unpacked backup into the data of the restored server.
-func (p *Plan) adapt(ctx context.Context) error {
-	p.made.identity = remote.IdentityOf(p.staging)
-	bySameServer, head := p.readLater(ctx)
+// restoreDir turns the unpacked backup into the data of the restored server, and returns where the previous data is.
+func (p *Plan) restoreDir(ctx context.Context, head remote.Last) (replaced string, err error) {
 	own := p.replacesOwnData()
-	if err := p.keepLasting(ctx, own, bySameServer, head); err != nil {
-		return err
-	}
 	if err := p.keepSecrets(ctx, own, head); err != nil {
-		return err
+		return "", err
 	}
 	if p.staging.Has(offsite.SettingsFile) {
 		if err := p.adaptSettings(); err != nil {
-			return err
+			return "", err
 		}
 	}
-	return p.assignRole(own)
+	if err := p.assignRole(own); err != nil {
+		return "", err
+	}
+	return p.install()
 }

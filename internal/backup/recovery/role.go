@@ -84,6 +84,7 @@ func (p *Plan) adaptSettings() error {
 	case p.isCarried:
 		p.adviseOnServe("serve and install now default to the backup's settings, except for --backup-to.")
 	default:
+		s.Set("redis", p.redis.URL)
 		s.Set("backup-to", string(p.source.from))
 		p.adviseOnServe("serve and install now default to the backup's settings, and go on backing up to %s.", p.source.Bucket)
 	}

@@ -10,7 +10,6 @@ import (
 	"slices"
 
 	"github.com/limpet-games/limpet/internal/backup"
-	"github.com/limpet-games/limpet/internal/backup/offsite"
 	"github.com/limpet-games/limpet/internal/backup/remote"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/internal/sys/display"
@@ -52,17 +51,6 @@ func (p *Plan) takeSecretsOfHead(ctx context.Context, head remote.Last) error {
 		return nil
 	}
 	if err := p.takeSecrets(later); err != nil || p.isCarried {
-		return err
-	}
-	then, thenErr := offsite.ReadSettings(p.staging)
-	now, nowErr := offsite.ReadSettings(later)
-	if err := errors.Join(thenErr, nowErr); err != nil {
-		return err
-	}
-	if movedSince := (then.Get("redis") == "") != (now.Get("redis") == ""); movedSince {
-		now.Set("redis", then.Get("redis"))
-	}
-	if err := now.Write(later); err != nil {
 		return err
 	}
 	files, err := os.ReadDir(later.Path(datadir.RestoredSettings))

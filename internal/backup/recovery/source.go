@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"os"
 	"slices"
 	"time"
 
@@ -20,6 +22,8 @@ type source struct {
 	backups []remote.ID
 }
 
+var errNoBackups = errors.New("found no backups")
+
 // openSource lists the backups of a request, and fails if there are none. It leaves the key to the caller.
 func openSource(ctx context.Context, r Request) (s source, err error) {
 	if r.From == "" {
@@ -34,13 +38,13 @@ func openSource(ctx context.Context, r Request) (s source, err error) {
 		s.from = offsite.DefaultOf(r.Dir)
 	}
 	if s.from == "" {
-		return s, errors.New("name the bucket or directory with the backups, as it was given to --backup-to")
+		return s, fmt.Errorf("%w: name their bucket or directory, as it was given to --backup-to", errNoBackups)
 	}
 	if s.Bucket, err = s.from.Open(); err != nil {
 		return s, err
 	}
 	if s.backups, err = remote.List(ctx, s.Bucket); err == nil && len(s.backups) == 0 {
-		err = fmt.Errorf("%s has no backups: name it as it was given to --backup-to or to limpet backup", s.Bucket)
+		err = fmt.Errorf("%w in %s: name it as it was given to --backup-to or to limpet backup", errNoBackups, s.Bucket)
 	}
 	return s, err
 }
@@ -127,4 +131,42 @@ func (r Request) serverOf(ctx context.Context, s source, id remote.ID) string {
 		return fmt.Sprintf("server %d (its name is unreadable)", id.Generation)
 	}
 	return display.Printable(m.Server)
+}
+
+// IsOfCluster reports whether the hosts of a cluster have made the backup of a request.
+func IsOfCluster(ctx context.Context, r Request) (bool, error) {
+	r.RoomsOnly = true
+	p, err := NewPlan(ctx, r)
+	if err == nil {
+		err = p.makeStaging()
+	}
+	if err != nil {
+		return false, err
+	}
+	defer func() { _ = os.RemoveAll(string(p.staging)) }()
+	m, err := p.source.Manifest(ctx, p.Backup)
+	if err == nil {
+		err = p.source.RestoreFiles(ctx, m, string(p.staging), []string{offsite.SettingsFile})
+	}
+	if err != nil {
+		return false, p.source.explain(ctx, p.Backup, err)
+	}
+	settings, err := offsite.ReadSettings(p.staging)
+	return settings.OfCluster, err
+}
+
+// IsDatabase reports whether a file is the backup of a SQLite store alone, as limpet backup wrote them before release 0.14.
+func IsDatabase(name string) bool {
+	const magic = "SQLite format 3"
+	if info, err := os.Stat(name); err != nil || !info.Mode().IsRegular() { // a pipe can be read only once
+		return false
+	}
+	file, err := os.Open(name)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = file.Close() }()
+	head := make([]byte, len(magic))
+	_, err = io.ReadFull(file, head)
+	return err == nil && string(head) == magic
 }

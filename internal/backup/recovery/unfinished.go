@@ -10,6 +10,9 @@ import (
 
 // begin keeps a test copy from replacing a server's rooms, and marks a directory that has none.
 func (p *Plan) begin() error {
+	if p.req.RoomsOnly {
+		return nil
+	}
 	dir := p.req.Dir
 	state, _ := dir.ReadState() // there is none at first
 	hasRooms := backup.HasStore(dir.Path(datadir.Store)) || state.Redis || dir.Has(datadir.RoomsInRedis)

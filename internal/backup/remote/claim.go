@@ -108,6 +108,9 @@ func ReadStanding(dir string) (Standing, error) {
 	return Standing{c}, err
 }
 
+// HolderOf returns the standing of the server that has written the head of a bucket, for one that has lost its own.
+func HolderOf(head ID) Standing { return Standing{claim{Known: []string{head.String()}}} }
+
 // Role returns the server's role.
 func (s Standing) Role() Role { return s.claim.Role }
 

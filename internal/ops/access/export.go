@@ -51,3 +51,6 @@ func Import(ctx context.Context, store snapshot.Tables, data []byte, mayLift boo
 	}
 	return len(changes), store.ChangeTable(ctx, table, t.Revision, later.Revision, changes)
 }
+
+// Table is the name of the store's table with the rules.
+const Table = table

@@ -136,3 +136,6 @@ func Join(exports ...[]byte) ([]byte, error) {
 	}
 	return json.Marshal(all)
 }
+
+// HasWork reports whether a table of the store has deletions that hosts carry out as soon as they see them.
+func HasWork(name string) bool { return name == table || name == repeatTable }

@@ -126,7 +126,7 @@ var (
 			"write to it, or use a faster one. More hosts do not help."})
 	StoreDamaged = condition(byHosts, api.Warning, "store_damaged", Condition{
 		Title: "The database file is damaged: some rooms may be unreadable, or lack their latest writes", Runbook: "LimpetStoreDamaged",
-		Do: "Check the disk for errors. Then stop the server or its hosts, and run limpet repair-store, which keeps all readable rooms."})
+		Do: "Check the disk for errors. Then stop the server or its hosts, and run limpet restore, which keeps all readable rooms, and takes the others from the backup."})
 	RecordsUnreadable = condition(byHosts, api.Warning, "records_unreadable", Condition{
 		Title: "The checkpoint keys do not open some records: bans among them may not apply", Runbook: "LimpetRecordsUnreadable",
 		Do: "Put the earlier key back as line two of --checkpoint-keys-file, or set --insecure-accept-unsealed if there was none. " +
@@ -154,8 +154,8 @@ var (
 		Do:     "Compare the hosts' --redis or --data, and what those names resolve to. Restart the misconfigured hosts."})
 	StoreAwaitsRestore = condition(byHosts, api.Critical, "store_awaits_restore", Condition{
 		Title: "The store has lost its data: live rooms play on, and all others wait for a restore", Runbook: "LimpetStoreAwaitsRestore",
-		Do: "Restore a backup: Redis's own while the hosts run, or Limpet's with limpet restore and limpet copy-store. " +
-			"If there is none, run limpet accept-loss, and players start anew.",
+		Do: "Leave the hosts running, and run limpet restore. " +
+			"If there is no backup, run limpet accept-loss, and players start anew.",
 		doLocal: "Stop the server or its hosts, and run limpet restore. If there is no backup, run limpet accept-loss, and players start anew."})
 	StoreShared = condition(byHosts, api.Critical, "store_shared", Condition{
 		Title: "Another cluster uses the same store: each changes the other's rooms", Runbook: "LimpetSecondServer",

@@ -20,7 +20,6 @@ const (
 	Restoring        = "restoring"           // where it unpacks the backup
 	RestoredSettings = "restored-settings"   // the defaults of serve and install
 	RestoredBuild    = "restored-build"      // the backup's build, unless that is the executable which has restored it
-	RestoredRooms    = "restored-rooms"      // its copy of the rooms in Redis
 	Unpacked         = "restoring-verified"  // what is left to move into place
 	RestoreFailed    = "restore-failed"      // marks a directory without rooms whose restore has not succeeded
 	EarlierSecrets   = "earlier-secrets"     // those of the backup that have been replaced since

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/limpet-games/limpet/internal/storedump"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
@@ -75,4 +76,38 @@ func Missing(got, want []string) []string {
 		_, found := slices.BinarySearch(got, line)
 		return found
 	})
+}
+
+// Records is a [storedump.Source] in memory.
+type Records []storedump.Record
+
+// ID implements [storedump.Source].
+func (Records) ID() string { return "records" }
+
+// Each implements [storedump.Source].
+func (all Records) Each(_ context.Context, f func(storedump.Record) error) error {
+	for _, record := range all {
+		if err := f(record); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Read returns the records of a store that does not change meanwhile.
+func Read(ctx context.Context, store storedump.Live) (all Records, err error) {
+	var parts []storedump.Part
+	if err := store.ListParts(ctx, func(some []storedump.Part) { parts = append(parts, some...) }); err != nil {
+		return nil, err
+	}
+	order := func(p storedump.Part) string { return fmt.Sprint(p.Kind == storedump.RoomPart, p.Kind, p.Name) }
+	slices.SortFunc(parts, func(a, b storedump.Part) int { return strings.Compare(order(a), order(b)) })
+	for parts = slices.Compact(parts); len(parts) > 0; {
+		records, err := store.ReadParts(ctx, parts)
+		if err != nil {
+			return nil, err
+		}
+		all, parts = append(all, slices.Concat(records...)...), parts[len(records):]
+	}
+	return all, nil
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/storeloss"
 	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/handover"
@@ -15,8 +16,8 @@ import (
 //   - A store with the same ID is the same, wherever it is.
 //   - One with another ID at the same address has lost its data, or was replaced. The file restores the rooms that it lacks,
 //     and never replaces one that it has. The same goes for a file from before 0.12.0, which names no store.
-//   - Any other store gets nothing, and the file stays. So does one with another ID that copy-store has filled: it holds a backup,
-//     and rooms from the file would be ahead of the others.
+//   - Any other store gets nothing, and the file stays. So does one with another ID that an import has filled: all its rooms have
+//     returned to a backup, and rooms from the file would be ahead of the others.
 
 var errOtherStore = errors.New("the rooms in shared memory belong to another store: to keep their latest changes, " +
 	"stop this host and start it on that store")
@@ -27,7 +28,7 @@ const storeIDPoll = 20 * time.Millisecond
 
 // store identifies the host's store. Its ID is 0 before the first heartbeat.
 func (ho *Handover) store() handover.Store {
-	return handover.Store{ID: ho.storeID(), Address: markSum(ho.cfg.StoreAddress)}
+	return handover.Store{ID: ho.storeID(), Address: storeloss.ID(ho.cfg.StoreAddress)}
 }
 
 // hasStoreID waits until the ID of the host's store is known, and reports whether it is that of s.
@@ -65,12 +66,12 @@ func (ho *Handover) checkStore(ctx context.Context, s handover.Store) error {
 	return errRestoredStore
 }
 
-// importable is a store that copy-store can fill.
+// importable is a store that an import can fill.
 type importable interface {
 	Imported(context.Context) (bool, error)
 }
 
-// isImported reports whether copy-store has filled the host's store. It retries until the store responds.
+// isImported reports whether an import has filled the host's store. It retries until the store responds.
 func (ho *Handover) isImported(ctx context.Context, store importable) (bool, error) {
 	for range storeBackoff.Attempts(ctx) {
 		imported, err := store.Imported(ctx)

@@ -3,7 +3,6 @@ package engine
 import (
 	"context"
 	"errors"
-	"hash/fnv"
 	"sync/atomic"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/limpet-games/limpet/internal/cluster/clock"
 	"github.com/limpet-games/limpet/internal/cluster/history"
 	"github.com/limpet-games/limpet/internal/shard"
+	"github.com/limpet-games/limpet/internal/storeloss"
 	"github.com/limpet-games/limpet/internal/sys/fault"
 	"github.com/limpet-games/limpet/internal/sys/timer"
 	"github.com/limpet-games/limpet/rooms/internal/rewrite"
@@ -132,8 +132,8 @@ func (b *storeHeartbeat) beat(ctx context.Context) error {
 		lost = lostUnknown
 	}
 	if got.Mark != b.mark {
-		b.health.loss.observe(markSum(got.Mark))
-		b.sum.Store(markSum(got.Mark))
+		b.health.loss.observe(storeloss.ID(got.Mark))
+		b.sum.Store(storeloss.ID(got.Mark))
 	}
 	if lost == "last_writes" && got.Last > 0 && b.rewrites.Covers(b.acked-got.Last) {
 		b.metrics.storeRecoveries.Inc()
@@ -210,11 +210,4 @@ func (r *room) saveAgain(now time.Time) {
 		return
 	}
 	r.verifyClaim()
-}
-
-// markSum hashes a store's mark to the size that gossip carries. It is never 0.
-func markSum(mark string) uint32 {
-	sum := fnv.New32a()
-	_, _ = sum.Write([]byte(mark))
-	return max(1, sum.Sum32())
 }

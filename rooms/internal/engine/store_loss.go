@@ -2,13 +2,13 @@ package engine
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/storeloss"
 	"github.com/limpet-games/limpet/internal/sys/recent"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/snapshot"
@@ -16,9 +16,7 @@ import (
 )
 
 const (
-	// lossTable has one row, lossRow. It is not sealed, because it must be readable with any checkpoint keys.
-	lossTable, lossRow = "loss", "loss"
-	// lossInterval is how often a host reads it.
+	// lossInterval is how often a host reads the record of a loss.
 	lossInterval = time.Second
 	// lossPatience is how long rooms wait for the first read, so that a damaged table does not stop them all.
 	lossPatience = 5 * time.Second
@@ -26,18 +24,9 @@ const (
 	maxWholeStores = 8
 )
 
-// lossRecord says that a store has taken the place of another, without its data. It is a stored format. It applies only while
-// the store has the ID that it names, so no restore brings it back.
-type lossRecord struct {
-	Store    uint32    `json:"store"` // see markSum
-	Was      uint32    `json:"was"`   // the store that had the data
-	Since    time.Time `json:"since"`
-	Accepted bool      `json:"accepted,omitempty"`
-}
-
 // storeLoss knows whether the store has lost its data. A room that the store then lacks may be in a backup, and whatever a
 // new room of its name confirmed would be lost in the restore. So no such room is created, or reported as absent, until the
-// earlier store is back or an operator accepts the loss.
+// earlier store is back, a restore has refilled this one, or an operator accepts the loss.
 //
 // A host learns of a loss when the store ID changes, and records it in the store for the hosts that start later. Its methods
 // are safe for concurrent use.
@@ -172,7 +161,7 @@ func (l *storeLoss) sync(ctx context.Context, accept bool) (lost bool, err error
 	if stored.Store == id {
 		l.adopt(stored)
 	} else {
-		record = lossRecord{Store: id, Was: l.lastWhole(), Since: since}
+		record = storeloss.Record{Store: id, Was: l.lastWhole(), Since: since}
 	}
 	l.mu.Lock()
 	lost = l.current == id && l.isLostLocked()
@@ -180,7 +169,7 @@ func (l *storeLoss) sync(ctx context.Context, accept bool) (lost bool, err error
 	if !lost || stored.Store == id && !accept {
 		return lost, nil
 	}
-	record.Accepted = accept
+	record.Settled = accept
 	if err := l.save(ctx, revision, record); err != nil {
 		return true, err
 	}
@@ -189,29 +178,21 @@ func (l *storeLoss) sync(ctx context.Context, accept bool) (lost bool, err error
 }
 
 // load returns the zero record if there is none.
-func (l *storeLoss) load(ctx context.Context) (r lossRecord, revision uint64, err error) {
+func (l *storeLoss) load(ctx context.Context) (r storeloss.Record, revision uint64, err error) {
 	if l.tables == nil {
 		return r, 0, nil
 	}
-	t, err := l.tables.Table(ctx, lossTable, 0)
-	if err == nil && t.Rows[lossRow] != nil {
-		if err := json.Unmarshal(t.Rows[lossRow], &r); err != nil {
-			l.cfg.Log.Debug().Err(err).Msg("the record of the loss of the store's data is unreadable")
-			r = lossRecord{}
-		}
-	}
-	return r, t.Revision, err
+	return storeloss.Read(ctx, l.tables)
 }
 
-func (l *storeLoss) save(ctx context.Context, revision uint64, r lossRecord) error {
-	row, err := json.Marshal(r)
-	if err != nil || l.tables == nil {
-		return err
+func (l *storeLoss) save(ctx context.Context, revision uint64, r storeloss.Record) error {
+	if l.tables == nil {
+		return nil
 	}
-	return l.tables.ChangeTable(ctx, lossTable, revision, revision+1, map[string][]byte{lossRow: row})
+	return r.Write(ctx, l.tables, revision)
 }
 
-func (l *storeLoss) adopt(r lossRecord) {
+func (l *storeLoss) adopt(r storeloss.Record) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.cfg.Disposable {
@@ -219,7 +200,7 @@ func (l *storeLoss) adopt(r lossRecord) {
 	}
 	l.whole = slices.DeleteFunc(l.whole, func(id uint32) bool { return id == r.Store || id == r.Was })
 	l.whole, l.since = recent.Append(l.whole, r.Was, maxWholeStores), r.Since
-	if r.Accepted {
+	if r.Settled {
 		l.whole, l.givenUp = recent.Append(l.whole, r.Store, maxWholeStores), r.Since
 	}
 }

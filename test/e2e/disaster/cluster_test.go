@@ -4,6 +4,7 @@ package disaster
 
 import (
 	"context"
+	"errors"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/snapshot/storetest"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 	"github.com/limpet-games/limpet/test/harness/world"
@@ -77,20 +79,32 @@ func TestLostRedis(t *testing.T) {
 		t.Errorf("after %s has stopped: %+v", first.Host, last)
 	}
 
+	beforeLoss := time.Now()
 	server.Kill()
 	must(t, server.Restart()) // without its data
-	awaitBackups(t, others[0], func(b api.RemoteBackups) bool { return b.OtherServer })
-	run("accept-loss", "ps", "--ops", ops)
-	others[0].Signal(syscall.SIGKILL)
-	_ = ps.Stop()
-
-	data := filepath.Join(dir, "restored")
-	newRedis, _ := storetest.StartRedis(t, "--appendonly", "yes")
-	if out := run("copy-store", "restore", bucket[1], bucket[2], bucket[3], "--data", data); strings.Contains(out, "not of one instant") {
+	wait.For(t, "the loss is reported", func() error {
+		if out := run("", "ps", "--ops", ops); !strings.Contains(out, "accept-loss") {
+			return errors.New(out)
+		}
+		return nil
+	})
+	restore := []string{"restore", bucket[1], bucket[2], bucket[3], "--redis", oldRedis}
+	if out := run("came back from the backup", restore...); strings.Contains(out, "not of one instant") {
 		t.Error(out)
 	}
-	run("copied and verified", "copy-store", "--data", filepath.Join(data, "restored-rooms"), "--redis", newRedis)
-	restored := start("new", newRedis, backingUp...)
+	refilled := time.Now()
+	awaitTrades(t, ps)
+	awaitBackups(t, others[0], func(b api.RemoteBackups) bool {
+		if b.Waiting {
+			t.Fatal("the hosts take their own backups for another server's")
+		}
+		return madeAfter(refilled)(b)
+	})
+	must(t, ps.Stop()) // nobody has lost a room or a response
+
+	others[0].Signal(syscall.SIGKILL)
+	run("now has the backup's", append(restore, "--at", beforeLoss.Format(time.RFC3339Nano))...)
+	restored := start("new", oldRedis, backingUp...)
 	ops = restored.AsServer().OpsURL
 	books, err := world.Audit(ctx, game, restored.AsServer())
 	must(t, err)
@@ -104,12 +118,10 @@ func TestLostRedis(t *testing.T) {
 		}
 	}
 	run("cheater", "bans", "--ops", ops)
-	awaitBackups(t, restored.Hosts[0], func(b api.RemoteBackups) bool { return b.Waiting })
-	run("take", "backup", "--take-over", "--redis", newRedis)
 	awaitBackups(t, restored.Hosts[0], madeAfter(time.Now()))
 
 	trial := t.TempDir()
-	run("test copy", "restore", bucket[1], bucket[2], bucket[3], "--test-copy", "--data", filepath.Join(trial, "data"))
+	run("test copy", "restore", bucket[1], bucket[2], bucket[3], "--at", beforeLoss.Format(time.RFC3339Nano), "--test-copy", "--data", filepath.Join(trial, "data"))
 	guest := ps.Guests[0]
 	if got := profileOf(t, serve(t, cluster.ServeConfig{Game: game, Dir: trial}), guest); got.Card != books.Profiles[guest.User].Card {
 		t.Errorf("in the test copy, %s has %+v", guest.User, got)

@@ -18,16 +18,16 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// operate runs commands of docs/operations/backup.md as an operator would.
+// operate runs commands of docs/operations/restore.md as an operator would.
 func (s *stage) operate(t *testing.T, name string) {
 	t.Helper()
-	page, err := os.ReadFile("../../../docs/operations/backup.md")
+	page, err := os.ReadFile("../../../docs/operations/restore.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	found := regexp.MustCompile("(?s)<!-- drill: " + name + " -->\\s+```sh\n(.*?)```").FindSubmatch(page)
 	if found == nil {
-		t.Fatalf("docs/operations/backup.md has no commands marked %q", name)
+		t.Fatalf("docs/operations/restore.md has no commands marked %q", name)
 	}
 	dir := filepath.Join(s.dir, "operator")
 	if err := os.MkdirAll(dir, 0o700); err != nil {

@@ -1,0 +1,184 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/dustin/go-humanize/english"
+	"github.com/rs/zerolog"
+
+	"github.com/limpet-games/limpet/internal/backup"
+	"github.com/limpet-games/limpet/internal/backup/hosted"
+	"github.com/limpet-games/limpet/internal/backup/offsite"
+	"github.com/limpet-games/limpet/internal/backup/refill"
+	"github.com/limpet-games/limpet/internal/backup/remote"
+	"github.com/limpet-games/limpet/internal/storedump"
+	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/snapshot/redisstore"
+	"github.com/limpet-games/limpet/snapshot/sqlitestore"
+)
+
+// Redis is a server's Redis.
+type Redis struct {
+	URL    string // "" if the server uses the embedded store
+	Config redisstore.Config
+	Name   string // the URL without credentials
+	// OfBackup is set if only the backup's settings name it. Its rooms may then be those of a server that is still in use.
+	OfBackup bool
+}
+
+// Use calls f with the Redis, and names that in errors. It adds the warnings about its configuration to notes.
+func (r Redis) Use(ctx context.Context, notes *backup.Notes, f func(*redisstore.Store) error) error {
+	redisstore.LogClient(zerolog.Nop()) // its errors are returned too
+	store, warnings, err := redisstore.OpenTarget(ctx, r.URL, r.Config)
+	if err == nil {
+		err = errors.Join(f(store), store.Shut())
+	} else if r.OfBackup {
+		err = fmt.Errorf("%w\nthe backup names this Redis: set --redis to use another", err)
+	}
+	for _, warning := range warnings {
+		notes.Addf("warning: %s", warning)
+	}
+	if err != nil {
+		return fmt.Errorf("the Redis at %s: %w", r.Name, err)
+	}
+	return nil
+}
+
+// treatment is what a restore does to a Redis.
+type treatment int
+
+const (
+	refillRedis  treatment = iota // add what it lacks
+	replaceRedis                  // return every room to the backup
+	leaveRedis                    // it has outlived the server's machine
+)
+
+// hostsWait outlasts the lease of a host that has just crashed, and the time in which running ones record a loss.
+const hostsWait = 5 * time.Second
+
+var (
+	errNothingLost = errors.New("it has lost nothing, so nothing was changed\n" +
+		"to return every room to a backup, stop the game, and add --at TIME, or --at now for the newest")
+	errHostsRun = errors.New("hosts are running on it, so nothing was changed\n" +
+		"to return every room to the backup, stop them first; without a time or a file, restore brings back only what is lost")
+	errOfBackup = errors.New("it has rooms, and only the backup names it, so nothing was changed\n" +
+		"to replace its rooms, name it with --redis; to practice, use --test-copy")
+)
+
+func (p *Plan) chooseTreatment(ctx context.Context, store *redisstore.Store) (treatment, error) {
+	for began := time.Now(); ; {
+		t, err := p.treatmentOf(ctx, store)
+		mayChange := errors.Is(err, errHostsRun) || errors.Is(err, errNothingLost)
+		if !mayChange || time.Since(began) > hostsWait || !retry.Sleep(ctx, hostsWait/10) {
+			return t, err
+		}
+	}
+}
+
+func (p *Plan) treatmentOf(ctx context.Context, store *redisstore.Store) (treatment, error) {
+	if used, err := store.Used(ctx); err != nil {
+		return 0, err
+	} else if used && p.req.At.IsZero() {
+		if awaited, err := refill.IsAwaited(ctx, store); awaited || err != nil {
+			return refillRedis, err
+		}
+	}
+	use, err := store.Use(ctx)
+	switch hasData := use.HasRooms || use.Incomplete; {
+	case err != nil:
+		return 0, err
+	case !hasData:
+		return refillRedis, nil
+	case !p.isChosen() && !use.Incomplete && p.req.RoomsOnly:
+		return 0, errNothingLost
+	case !p.isChosen() && !use.Incomplete:
+		return leaveRedis, nil
+	case p.redis.OfBackup:
+		return 0, errOfBackup
+	case use.HasHosts:
+		return 0, errHostsRun
+	}
+	return replaceRedis, nil
+}
+
+// restoreRedis puts the unpacked store into Redis.
+func (p *Plan) restoreRedis(ctx context.Context, later laterBackups) error {
+	return p.redis.Use(ctx, &p.notes, func(store *redisstore.Store) error {
+		if !backup.HasStore(p.staging.Path(datadir.Store)) {
+			return p.withoutRooms(ctx, store)
+		}
+		t, err := p.chooseTreatment(ctx, store)
+		if err != nil {
+			return err
+		}
+		if t == leaveRedis {
+			p.notes.Addf("The Redis at %s has kept its rooms, which are newer than the backup, so they stay.", p.redis.Name)
+			return nil
+		}
+		stored, err := backup.LastingOf(ctx, store)
+		if err == nil {
+			err = p.keepLasting(ctx, stored, later)
+		}
+		if err != nil {
+			return err
+		}
+		return sqlitestore.Export(ctx, p.staging.Path(datadir.Store), func(rooms storedump.Source) error {
+			if t == replaceRedis {
+				return p.replaceRedis(ctx, store, rooms, later.head)
+			}
+			result, err := p.refill(ctx, store, rooms, "the Redis at "+p.redis.Name)
+			if err != nil {
+				return err
+			}
+			return p.continueBackups(ctx, store, later.head, result.UnderHosts)
+		})
+	})
+}
+
+// withoutRooms handles a file that a server on Redis has written before release 0.14. It is good only for a new machine.
+func (p *Plan) withoutRooms(ctx context.Context, store *redisstore.Store) error {
+	use, err := store.Use(ctx)
+	if err == nil && (p.req.RoomsOnly || !use.HasRooms) {
+		return errors.New("the file has none of its rooms, so nothing was changed: restore from the bucket or directory of --backup-to")
+	}
+	p.notes.Addf("The file has no rooms, so those in the Redis at %s stay.", p.redis.Name)
+	return err
+}
+
+func (p *Plan) replaceRedis(ctx context.Context, store *redisstore.Store, rooms storedump.Source, head remote.Last) error {
+	state, err := store.Table(ctx, offsite.StateTable, 0)
+	if err != nil {
+		return err
+	}
+	copied, err := store.Import(ctx, rooms, true, func(done storedump.Progress) { p.req.progress(done.Rooms) })
+	if err != nil {
+		return err
+	}
+	p.notes = slices.Insert(p.notes, 0, fmt.Sprintf("The Redis at %s now has the backup's %s, and no other.",
+		p.redis.Name, english.Plural(copied.Rooms, "room", "")))
+	identity, _ := os.ReadFile(p.staging.Path(datadir.ServerID)) // an early release has none
+	return p.continueBackups(ctx, store, head, string(state.Rows[offsite.IdentityRow]) == string(identity))
+}
+
+// continueBackups lets the hosts of a cluster go on with the bucket. Unless they are known to be the ones that have used it, they
+// watch it first. A server has its standing in its data directory.
+func (p *Plan) continueBackups(ctx context.Context, store *redisstore.Store, head remote.Last, sameHosts bool) error {
+	identity, err := os.ReadFile(p.staging.Path(datadir.ServerID))
+	if err != nil || p.req.File != nil {
+		return nil // the hosts report a bucket that is not theirs
+	}
+	var standing remote.Standing
+	if sameHosts && p.isBySameServer(head) {
+		standing = remote.HolderOf(head.ID)
+	}
+	if err := hosted.Continue(ctx, store, identity, standing); err != nil {
+		return fmt.Errorf("the rooms are restored, but the hosts make no backups until you run %s backup --take-over: %w", p.req.Command, err)
+	}
+	return nil
+}

@@ -1,0 +1,77 @@
+package refill
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/limpet-games/limpet/internal/ops/access"
+	"github.com/limpet-games/limpet/internal/ops/deletion"
+	"github.com/limpet-games/limpet/internal/storedump"
+	"github.com/limpet-games/limpet/snapshot"
+)
+
+// tables holds a backup's tables by name, until they are written.
+type tables map[string]*snapshot.Table
+
+func (ts tables) collect(row storedump.Row) {
+	t := ts[row.Table]
+	if t == nil {
+		t = &snapshot.Table{Rows: map[string][]byte{}}
+		ts[row.Table] = t
+	}
+	if row.Name == "" {
+		t.Revision, _ = strconv.ParseUint(string(row.Data), 10, 64) // without it, the store's own table counts as later
+	} else {
+		t.Rows[row.Name] = row.Data
+	}
+}
+
+// addTo writes and forgets the tables that are wanted.
+func (ts tables) addTo(ctx context.Context, store snapshot.Tables, wanted func(name string) bool) error {
+	for _, name := range slices.Sorted(maps.Keys(ts)) {
+		if !wanted(name) {
+			continue
+		}
+		err := snapshot.ErrTableChanged
+		for errors.Is(err, snapshot.ErrTableChanged) {
+			err = addTable(ctx, store, name, ts[name])
+		}
+		if err != nil {
+			return fmt.Errorf("restore the table %s: %w", name, err)
+		}
+		delete(ts, name)
+	}
+	return nil
+}
+
+// precedesRooms reports whether a table must be there before a room starts. A deletion that hosts carried out
+// before its user's rooms are back would miss them.
+func precedesRooms(name string) bool { return !deletion.HasWork(name) }
+
+// addTable adds the rows that the store's table lacks. Bans are taken whole or not at all: nodes keep them in memory, and
+// write them again with a later revision, so one that is missing there was lifted.
+func addTable(ctx context.Context, store snapshot.Tables, name string, backup *snapshot.Table) error {
+	stored, err := store.Table(ctx, name, 0)
+	if err != nil {
+		return err
+	}
+	// The clock keeps the revision from being one that a host has cached before the loss.
+	next := max(stored.Revision+1, backup.Revision+1, uint64(time.Now().UnixMilli()))
+	if name == access.Table {
+		if stored.Revision >= backup.Revision {
+			return nil
+		}
+		next = backup.Revision
+	}
+	missing := maps.Clone(backup.Rows)
+	maps.DeleteFunc(missing, func(row string, _ []byte) bool { return stored.Rows[row] != nil })
+	if len(missing) == 0 {
+		return nil
+	}
+	return store.ChangeTable(ctx, name, stored.Revision, next, missing)
+}

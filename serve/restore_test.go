@@ -1,0 +1,128 @@
+//go:build integration && linux
+
+package serve
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/snapshot/redisstore"
+	"github.com/limpet-games/limpet/snapshot/sqlitestore"
+	"github.com/limpet-games/limpet/snapshot/storetest"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// putRoom stores a room that no host runs.
+func putRoom(t *testing.T, store snapshot.Store, room wire.RoomID) {
+	t.Helper()
+	got, err := store.Claim(wait.Context(t), []snapshot.ClaimRequest{{Room: room, Holder: "gone#1/1", Nonce: 1, Mode: wire.ModeCreate}})
+	must(t, err)
+	errs, err := store.Save(wait.Context(t), []snapshot.SaveRequest{{Claim: got[0].Claim, Seq: 1, Data: []byte(room)}})
+	must(t, errors.Join(err, errs[0]))
+}
+
+func hasRoom(t *testing.T, store snapshot.Store, room wire.RoomID) bool {
+	t.Helper()
+	got, err := store.Load(wait.Context(t), []wire.RoomID{room})
+	must(t, err)
+	return string(got[0].Data) == string(room)
+}
+
+func (m *machine) leavesNothing() {
+	m.t.Helper()
+	if left, _ := filepath.Glob(m.data.Path("*restor*")); left != nil {
+		m.t.Errorf("the restore has left %s", left)
+	}
+}
+
+func TestRestoreFindsRedis(t *testing.T) {
+	t.Parallel()
+	url, redis := storetest.StartRedis(t)
+	url += "?assume_durable=true"
+	store, err := redisstore.New(url, redisstore.Config{})
+	must(t, err)
+	defer func() { _ = store.Shut() }()
+	m := newMachine(t, variant{Version: "v1"})
+	args := []string{"--hosts", "1", "--redis", url, "--backup-to", t.TempDir(), "--backup-every", "1s"}
+	server := m.serve(args...)
+	p := m.join("new", 0)
+	p.play("v1", "")
+	p.save()
+	putRoom(t, store, "other/idle")
+	m.backedUp()
+	early := m.backedUp()
+	earlyCount := p.count
+	m.run(1, "has lost nothing", "restore")
+	m.run(1, "hosts are running", "restore", "--at", early)
+
+	redis.Kill()
+	must(t, redis.Restart())
+	p.play("v1", "")
+	m.reports("store_awaits_restore")
+	m.run(0, "came back from the backup", "restore")
+	m.leavesNothing()
+	if p.play("v1", ""); !hasRoom(t, store, "other/idle") {
+		t.Error("the idle room is not back")
+	}
+	p.save()
+	putRoom(t, store, "other/later")
+	m.backedUp()
+
+	p.Close()
+	server.stop()
+	m.run(0, "now has the backup's", "restore", "--at", early)
+	m.leavesNothing()
+	if hasRoom(t, store, "other/later") {
+		t.Error("a room that is newer than the backup has stayed")
+	}
+	m.serve(args...)
+	m.join(p.Guest(), earlyCount).play("v1", "")
+	m.backedUp()
+}
+
+func TestRestoreRepairsTheEmbeddedStore(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, variant{Version: "v1"})
+	withStore := func(use func(snapshot.Store)) {
+		store, err := sqlitestore.Open(wait.Context(t), m.data.Path(datadir.Store), sqlitestore.Config{})
+		must(t, err)
+		use(store)
+		must(t, store.Shut())
+	}
+	damage := func() {
+		file, err := os.OpenFile(databaseIn(m.data), os.O_WRONLY, 0)
+		must(t, err)
+		_, err = file.WriteAt(make([]byte, 4096), 4096) // the page of the rooms
+		must(t, errors.Join(err, file.Close()))
+	}
+	args := []string{"--hosts", "1", "--backup-to", t.TempDir(), "--backup-every", "1s"}
+	server := m.serve(args...)
+	p := m.join("new", 0)
+	p.play("v1", "")
+	p.save()
+	m.backedUp()
+	m.backedUp()
+	p.Close()
+	server.stop()
+	m.run(1, "has lost nothing", "restore")
+
+	withStore(func(store snapshot.Store) { putRoom(t, store, "other/later") })
+	damage()
+	m.run(0, "until you restore or close them: other/later", "restore")
+	m.leavesNothing()
+	server = m.serve(args...)
+	p = m.join(p.Guest(), p.count)
+	p.play("v1", "")
+	p.Close()
+	server.stop()
+
+	damage()
+	m.run(0, "there is no backup for the rest", "restore", t.TempDir())
+	must(t, os.Truncate(databaseIn(m.data), 100))
+	m.run(0, "restored", "restore")
+}

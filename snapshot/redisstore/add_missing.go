@@ -1,0 +1,89 @@
+package redisstore
+
+import (
+	"context"
+	_ "embed" // the scripts
+	"fmt"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/limpet-games/limpet/internal/storedump"
+	"github.com/limpet-games/limpet/snapshot"
+)
+
+var (
+	//go:embed scripts/add_room.lua
+	addRoomSource string
+	//go:embed scripts/add_field.lua
+	addFieldSource string
+
+	addRoomScript  = redis.NewScript(common + packedSource + addRoomSource)
+	addFieldScript = redis.NewScript(addFieldSource)
+)
+
+var _ storedump.Target = (*Store)(nil)
+
+// AddMissing implements [storedump.Target], for restores. It takes one round trip for the rooms, after one for the rest.
+func (s *Store) AddMissing(ctx context.Context, records []storedump.Record) (added int, err error) {
+	var rooms, others []*call
+	var entries []any
+	now := time.Now()
+	addField := func(key, field string, data []byte, expires time.Time) {
+		if ttl := expires.Sub(now).Milliseconds(); ttl > 0 {
+			others = append(others, &call{script: addFieldScript, keys: []string{key}, args: []any{field, data, ttl}})
+		}
+	}
+	for _, record := range records {
+		switch r := record.(type) {
+		case storedump.Entry:
+			entries = append(entries, r.Data)
+		case storedump.Room:
+			rooms, entries = append(rooms, s.addRoom(r, entries, now)), nil
+		case storedump.Reminder:
+			keys := s.reminders.keysOf(r.Room)
+			others = append(others, &call{script: addFieldScript, keys: []string{keys[1], keys[0]},
+				args: []any{reminderName(r.Room, r.Incarnation), r.Data, snapshot.RemindersKept.Milliseconds(), r.At.UnixMilli()}})
+		case storedump.Receipts:
+			addField(s.receiptsKey(r.Room), receiptsField(r.ReceiptBatch), r.Data, r.Expires)
+		case storedump.Copy:
+			addField(s.copiesKey(r.Room), copyField(snapshot.Copy(r)), r.Data, r.Expires)
+		case storedump.Lease:
+			ttl := max(r.Expires.Sub(now), 2*storedump.MaxProcessLease)
+			others = append(others, &call{script: takeLeaseScript, keys: s.leaseKeys(r.Holder), args: []any{ttl.Milliseconds(), leaseMarkerTTL.Milliseconds()}})
+		default:
+			return 0, fmt.Errorf("cannot add a record of type %T", record)
+		}
+	}
+	for _, calls := range [][]*call{others, rooms} {
+		s.run(ctx, calls)
+		for _, c := range calls {
+			if err := c.failure(); err != nil {
+				return added, fmt.Errorf("write %s: %w", c.keys[0], explained(err))
+			}
+			if c.script == addRoomScript && c.succeeded() {
+				added++
+			}
+		}
+	}
+	return added, nil
+}
+
+// addRoom keeps a checkpoint of any size in the room's hash, so that the room arrives in one step.
+func (s *Store) addRoom(r storedump.Room, entries []any, now time.Time) *call {
+	fields := roomFields(r)
+	if r.Data != nil {
+		fields = append(fields, "data", string(r.Data))
+	}
+	var ttl time.Duration
+	if !r.Closed.IsZero() {
+		ttl = max(r.Closed.Add(tombstone).Sub(now), minImportTTL)
+	}
+	c := &call{script: addRoomScript, keys: s.roomKeys(r.Claim.Room), args: []any{uint64(r.Claim.Epoch), ttl.Milliseconds(), len(fields)}}
+	for _, field := range fields {
+		c.args = append(c.args, field)
+	}
+	c.args = append(c.args, entries...)
+	c.pack()
+	return c
+}
