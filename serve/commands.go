@@ -50,10 +50,8 @@ func newApp(game Game, typed string) *app {
 		{Title: "Try the game", Commands: []cli.Command{cli.Join(), cli.Rooms()}},
 	}
 	operations := cli.Operations(nil)
-	for i, g := range operations {
-		// The game's own restore has the secrets too.
-		operations[i].Commands = slices.DeleteFunc(g.Commands, func(c cli.Command) bool { return c.Name == "restore" })
-		for j, c := range operations[i].Commands {
+	for _, g := range operations {
+		for j, c := range g.Commands {
 			if c.Name == "rollout" {
 				g.Commands[j].Run = a.unlessServed(c.Run)
 			}

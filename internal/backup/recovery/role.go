@@ -57,7 +57,7 @@ func (p *Plan) assignRole(own bool) error {
 
 // ofOriginal lists the settings that name the original's store and addresses.
 var ofOriginal = []string{
-	"redis", "redis-ca", "redis-cert", "redis-key", "ops", "listen", "listen-http", "domain", "canonical-host", "tls-cert", "tls-key",
+	"redis-ca", "redis-cert", "redis-key", "ops", "listen", "listen-http", "domain", "canonical-host", "tls-cert", "tls-key",
 	"acme-email", "acme-directory", "acme-ca", "acme-profile", "acme-eab-file",
 }
 
@@ -73,6 +73,7 @@ func (p *Plan) adaptSettings() error {
 	key, err := offsite.KeyOf(p.req.Dir)
 	sameKey := err == nil && key.Text() == p.source.Key.Text()
 	wasCopy := p.replacesTestCopy() || p.before.Role() == remote.Copy
+	s.Set("redis", p.redis.URL)
 	switch {
 	case p.req.TestCopy:
 		for _, flag := range slices.Concat(offsite.Outward, ofOriginal) {
@@ -84,7 +85,6 @@ func (p *Plan) adaptSettings() error {
 	case p.isCarried:
 		p.adviseOnServe("serve and install now default to the backup's settings, except for --backup-to.")
 	default:
-		s.Set("redis", p.redis.URL)
 		s.Set("backup-to", string(p.source.from))
 		p.adviseOnServe("serve and install now default to the backup's settings, and go on backing up to %s.", p.source.Bucket)
 	}
