@@ -65,13 +65,16 @@ func (p *Program) printOverview(w io.Writer) {
 var synonyms = map[string]string{
 	"init": "new", "create": "new", "status": "ps", "health": "ps", "logs": "history", "events": "history",
 	"broadcast": "notice", "migrate": "move", "archive": "set-aside", "unarchive": "put-back",
-	"upgrade": "rollout", "deploy": "rollout", "rotate": "keys", "copy-store": "restore", "repair-store": "restore",
+	"upgrade": "rollout", "deploy": "rollout", "rotate": "keys",
 }
 
 // unknownCommand returns the message for a word that is not a command, with a suggestion if there is a likely one.
 func (p *Program) unknownCommand(word string) string {
 	if strings.HasPrefix(word, "-") {
 		return fmt.Sprintf("unknown command %q: flags go after the command", word)
+	}
+	if slices.Contains([]string{"restore", "copy-store", "repair-store"}, word) {
+		return fmt.Sprintf("unknown command %q: use the command restore of the game's executable, which limpet build makes", word)
 	}
 	var names []string
 	for _, c := range p.Commands() {
