@@ -2,22 +2,17 @@ package serve
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/backup"
 	"github.com/limpet-games/limpet/internal/backup/offsite"
 	"github.com/limpet-games/limpet/internal/node/flags"
-	"github.com/limpet-games/limpet/internal/ops/rollout"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
-	"github.com/limpet-games/limpet/internal/sys/textfile"
 	"github.com/limpet-games/limpet/snapshot/redisstore"
 )
 
@@ -101,24 +96,10 @@ func hidesOriginal(game string, dir datadir.Dir) bool {
 }
 
 // describeCalls says how a test copy can still reach other services.
-func describeCalls(ctx context.Context, dir datadir.Dir, say lines) {
-	ctx, cancel := context.WithTimeout(ctx, rollout.DefaultWithin)
-	defer cancel()
-	var game struct{ Tasks []string }
-	raw, err := output(exec.CommandContext(ctx, self, "describe"))
-	if err == nil {
-		err = json.Unmarshal(textfile.FindJSON(raw, `{"build":`), &game)
-	}
-	const stillRun = "The game's own tasks still run, including those that were pending, and may call your other services"
-	switch {
-	case err != nil: // the game may need its variables to start
-		say(stillRun + ".")
-	case len(game.Tasks) == 0:
-		say("This build has no tasks, so the copy calls other services only if the game's own code does so directly.")
-	default:
-		say.printf("%s: %s.", stillRun, strings.Join(game.Tasks, ", "))
-	}
+func describeCalls(dir datadir.Dir, say lines) {
+	say("The copy runs no task of its original, and its own only with serve --run-tasks. Builds before 0.14 run all, so use a later one.")
 	if dir.Has(offsite.GameEnvFile) {
-		say.printf("install gives the game the original's variables. Put test credentials into %s first.", dir.Path(offsite.GameEnvFile))
+		say.printf("install gives the game the original's variables. If its code calls services outside of tasks, first put test "+
+			"credentials into %s.", dir.Path(offsite.GameEnvFile))
 	}
 }

@@ -36,7 +36,7 @@ const (
 const defaultHostOps = "127.0.0.1:7402"
 
 // onlyOfServe lists the settings that mean nothing to the nodes of a cluster.
-var onlyOfServe = []string{"hosts", "confirm-after", "backup-limit"}
+var onlyOfServe = []string{"hosts", "confirm-after", "backup-limit", "run-tasks"}
 
 // backupMirror is the entry of a data directory in which a host keeps its copy of Redis for the backups.
 const backupMirror = "backup-mirror"

@@ -71,7 +71,7 @@ type settingsSaver struct {
 
 func newSettingsSaver(s *settings, game string, dir datadir.Dir) *settingsSaver {
 	variables := slices.DeleteFunc(saved(s.variables()), func(entry string) bool {
-		return isSetting(entry, "data", "backup-to")
+		return isSetting(entry, "data", "backup-to", "run-tasks")
 	})
 	current := offsite.Settings{Game: game, Variables: variables, HostArgs: s.hostArgs}
 	saver := &settingsSaver{current, service{name: game}.gameEnvCopy(), map[string][]byte{}}

@@ -217,7 +217,7 @@ func applyRestore(ctx context.Context, r recovery.Request, say lines) error {
 		say(note)
 	}
 	if r.TestCopy {
-		describeCalls(ctx, r.Dir, say)
+		describeCalls(r.Dir, say)
 	}
 	return nil
 }

@@ -86,6 +86,7 @@ func newSettings(command, about string) (*settings, error) {
 		s.backupTo, err = offsite.ParseDestination(text)
 		return err
 	})
+	f.Bool(new(bool), "run-tasks", "in a test copy, run the tasks that its rooms start, which may call your other services")
 	s.backups.Register(f)
 	s.log.Register(f)
 	return s, nil

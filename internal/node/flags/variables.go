@@ -43,7 +43,7 @@ var otherVariables = []string{
 	"LIMPET_INSTALLATION", ClusterKeyVariable, OpsTokensVariable,
 	DevNodeVariable, DevSecretVariable, InheritVariable, "LIMPET_ISOLATED", "LIMPET_NODE", "LIMPET_CHROMIUM", "LIMPET_E2E_LOGS",
 	"LIMPET_HOSTILE", "LIMPET_SHOTS", "LIMPET_SIM_HOURS", "LIMPET_SIM_SEED", "LIMPET_SOAK", ConfigDirVariable, ServeDataVariable,
-	"LIMPET_CONFIRM_AFTER", "LIMPET_NO_GUESTS", "LIMPET_ACCEPT_BUILD", "LIMPET_TRIAL", // flags of a built game's serve command
+	"LIMPET_CONFIRM_AFTER", "LIMPET_NO_GUESTS", "LIMPET_ACCEPT_BUILD", "LIMPET_TRIAL", "LIMPET_RUN_TASKS", // flags of a built game's serve command
 	"LIMPET_BACKUP_EVERY", "LIMPET_BACKUP_KEEP", "LIMPET_BACKUP_LIMIT", "LIMPET_BACKUP_TO", "LIMPET_BACKUP_KEY",
 }
 

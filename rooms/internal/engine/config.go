@@ -48,6 +48,8 @@ type Config struct {
 	LeaseTTL time.Duration
 	// KeepRooms is how long empty saved rooms are kept, for kinds without KeepFor. 0 keeps them forever.
 	KeepRooms time.Duration
+	// WithholdTask, if set, returns the error with which a task fails instead of running, or nil. It must not block.
+	WithholdTask func(rooms.Task) *rooms.TaskError
 	// Patient disables the watchdog for room code, so that a debugger can pause it.
 	Patient bool
 	// Disposable is set if the store's data is of no value, as in development. Its loss then holds no room up.

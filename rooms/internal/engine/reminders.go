@@ -57,7 +57,7 @@ func newReminders(cfg *Config, clock *clock.Clock, kinds map[string]*rooms.Kind,
 	rewrites *rewrite.Scheduler, starter roomStarter, loads *batch.Batcher[wire.RoomID, snapshot.LoadResult]) *reminders {
 	m := &reminders{
 		cfg: cfg, log: cfg.Log, clock: clock, kinds: kinds, table: table, health: health, starter: starter, loads: loads,
-		runner: newTaskRunner(cfg.Metrics, kinds), store: snapshot.RemindersOf(cfg.Store), slots: make(chan struct{}, cfg.maxReminded),
+		runner: newTaskRunner(cfg.Metrics, kinds, cfg.WithholdTask), store: snapshot.RemindersOf(cfg.Store), slots: make(chan struct{}, cfg.maxReminded),
 	}
 	m.polls = newRejections(cfg.Log, "store rejects polls for reminders: alarms of unloaded rooms do not fire")
 	m.background.maxRooms, m.background.all = cfg.MaxRooms, map[*room]struct{}{}

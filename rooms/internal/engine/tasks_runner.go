@@ -29,9 +29,10 @@ var errTaskLate = errors.New("task timed out after " + taskTimeout.String())
 
 // taskRunner runs task functions.
 type taskRunner struct {
-	metrics *taskMetrics
-	mu      sync.Mutex
-	lines   map[taskName]*taskQueue // one per task of each kind; guarded by mu
+	withhold func(rooms.Task) *rooms.TaskError // see Config.WithholdTask
+	metrics  *taskMetrics
+	mu       sync.Mutex
+	lines    map[taskName]*taskQueue // one per task of each kind; guarded by mu
 }
 
 type taskName struct{ kind, task string }
@@ -49,12 +50,18 @@ type taskRun struct {
 	report  func(task.Outcome)
 }
 
-func newTaskRunner(reg prometheus.Registerer, kinds map[string]*rooms.Kind) *taskRunner {
-	return &taskRunner{metrics: newTaskMetrics(reg, kinds), lines: map[taskName]*taskQueue{}}
+func newTaskRunner(reg prometheus.Registerer, kinds map[string]*rooms.Kind, withhold func(rooms.Task) *rooms.TaskError) *taskRunner {
+	return &taskRunner{withhold: withhold, metrics: newTaskMetrics(reg, kinds), lines: map[taskName]*taskQueue{}}
 }
 
 // run runs a task's function when its turn comes. report is called once, on any goroutine.
 func (t *taskRunner) run(ctx context.Context, kind string, a task.Attempt, report func(task.Outcome)) {
+	if t.withhold != nil {
+		if why := t.withhold(a.Task); why != nil {
+			report(task.Outcome{N: a.N, Failed: why})
+			return
+		}
+	}
 	if !t.line(taskName{kind, a.Task.Name}, taskRun{ctx, a, report}) {
 		report(task.Outcome{N: a.N, Err: task.ErrQueueFull})
 	}

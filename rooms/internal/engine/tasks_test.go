@@ -183,7 +183,7 @@ func TestStoreReturnsWhileTasksWait(t *testing.T) {
 
 func TestTasksOfOneFunctionAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		runner := newTaskRunner(nil, nil)
+		runner := newTaskRunner(nil, nil, nil)
 		var running, most, done, late int
 		var mu sync.Mutex
 		count := func(n int) {
@@ -247,3 +247,13 @@ type attempts struct {
 }
 
 func (a *attempts) RunTask(t task.Attempt) { a.list = append(a.list, t) }
+
+func TestWithheldTaskFailsWithoutRunning(t *testing.T) {
+	why := &rooms.TaskError{Text: "withheld"}
+	var got task.Outcome
+	runner := newTaskRunner(nil, nil, func(rooms.Task) *rooms.TaskError { return why })
+	runner.run(t.Context(), "shop", task.Attempt{N: 7}, func(o task.Outcome) { got = o })
+	if got.N != 7 || got.Failed != why || got.Err != nil || len(runner.lines) > 0 {
+		t.Errorf("the outcome is %+v, and %d functions have run", got, len(runner.lines))
+	}
+}
