@@ -223,7 +223,8 @@ func TestHostsGetTheBucketAndItsKey(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for file, want := range map[string][]string{"hosts.yaml": {"s3://games/one", "/etc/limpet/backup.key"}, "secret.yaml": {`backup.key: "the-key"`}} {
+	for file, want := range map[string][]string{"hosts.yaml": {"s3://games/one", "/etc/limpet/backup.key", "ephemeral-storage: 3Gi", "memory: 2Gi"},
+		"secret.yaml": {`backup.key: "the-key"`}} {
 		for _, text := range want {
 			if !strings.Contains(files[file], text) {
 				t.Errorf("%s lacks %s", file, text)

@@ -23,6 +23,7 @@ secret:
 # One host sends an encrypted backup to this bucket every minute. It needs your game's image. Give the hosts
 # AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY with hosts.envFrom. See docs/operations/backup.md.
 backup:
+  storage: 3Gi # the ephemeral storage that each host then requests; allow three times the stored data
   to: "" # s3://my-bucket/mygame?endpoint=https://s3.example
 
 hosts:

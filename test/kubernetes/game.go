@@ -33,7 +33,7 @@ const (
 const values = `
 image: mygame:v1
 secret: { clusterKey: %q, opsTokens: "destroy %s test", redisURL: "` + redisURL + `", backupKey: %[4]q }
-backup: { to: %[3]q }
+backup: { to: %[3]q, storage: "0" }
 hosts:
   drainDeadline: 30
   resources: { requests: { cpu: 100m, memory: 256Mi } }

@@ -35,7 +35,12 @@ spec:
             - { name: ops, containerPort: 7402 }
           {{- include "limpet.container" . | nindent 10 }}
           resources:
-            {{- toYaml .Values.hosts.resources | nindent 12 }}
+            {{- $resources := deepCopy (.Values.hosts.resources | default dict) }}
+            {{- $backup := .Values.backup | default dict }}
+            {{- if $backup.to }}
+            {{- $resources = merge $resources (dict "requests" (dict "ephemeral-storage" ($backup.storage | default "3Gi"))) }}
+            {{- end }}
+            {{- toYaml $resources | nindent 12 }}
           volumeMounts:
             - { name: secrets, mountPath: /etc/limpet, readOnly: true }
             - { name: shm, mountPath: /dev/shm }
