@@ -12,7 +12,24 @@ type Cut struct {
 	Why    string        `json:"why,omitempty"`
 	Spread time.Duration `json:"spread_ns,omitempty"`
 	// Lost names some of the rooms whose state Redis has lost. They are lost in the copy too, not absent.
-	Lost []string `json:"-"`
+	Lost   []string `json:"-"`
+	Origin Origin   `json:"origin,omitzero"` // zero before release 0.14.0
+}
+
+// Origin says of which store a copy of Redis is. A Redis that loses its data, or a shard's, becomes another store.
+type Origin struct {
+	Store  uint32 `json:"store"`            // see storeloss.ID
+	Import string `json:"import,omitempty"` // the ID of the store with which it was last filled, if any
+
+	// At most one of these is set, if a host or a restore has recorded that this store has lost data.
+	AwaitsRestore bool `json:"-"`
+	IsSettled     bool `json:"-"` // it was restored, or an operator has accepted the loss
+}
+
+// Continues reports whether the store has all that an earlier backup's had, or an operator has decided that it takes its place.
+func (o Origin) Continues(earlier Origin) bool {
+	isImported := o.Import != "" && o.Import != earlier.Import
+	return earlier.Store == 0 || o.Store == earlier.Store || o.IsSettled || isImported
 }
 
 // Caveat says what a restore of the copy can lose or repeat, or is "" if the copy is of one instant.

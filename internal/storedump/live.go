@@ -16,7 +16,8 @@ import (
 // A copy leaves out what matters only to running processes, such as their leases, the numbers of their saves and the versions
 // of their reminders. It also lacks previous checkpoints, and data that was set aside as unreadable.
 type Live interface {
-	// ListParts calls f with the parts that exist. It may name one twice, and may miss one that changes during the call.
+	// ListParts calls f with the parts that exist. It may name one twice, and may miss one that changes during the call. If it
+	// may have missed others, the error wraps [ErrListingIncomplete].
 	ListParts(ctx context.Context, f func([]Part)) error
 	// ReadParts returns the records of the first parts: at least one, and as many as fit into [snapshot.MaxBatchBytes]. A part
 	// that does not exist has none.
@@ -24,6 +25,9 @@ type Live interface {
 	// Track begins to note which parts change. The error wraps [ErrNoTracking] if the store cannot do that.
 	Track(ctx context.Context) (Tracker, error)
 }
+
+// ErrListingIncomplete means that parts have moved within a store while they were listed.
+var ErrListingIncomplete = errors.New("rooms may be missing from the list")
 
 // ErrNoTracking means that a store cannot tell which of its parts change.
 var ErrNoTracking = errors.New("changes cannot be tracked")

@@ -68,16 +68,20 @@ func newWitness(tag, process string) *witness {
 
 func beatKey(tag, process string) string { return tag + ":beat:" + process }
 
+// markTags returns the hash tags of the marks that form the store ID.
+func (s *Store) markTags() []string {
+	if s.cluster {
+		return clusterTags(s.cfg.Prefix)
+	}
+	return []string{"{" + s.cfg.Prefix + "}"}
+}
+
 func (s *Store) witnessesLocked(process string) *witnesses {
 	if w, ok := s.beats.byProcess.Get(process); ok {
 		return w
 	}
-	tags := []string{"{" + s.cfg.Prefix + "}"}
-	if s.cluster {
-		tags = clusterTags(s.cfg.Prefix)
-	}
 	w := &witnesses{process: process}
-	for _, tag := range tags {
+	for _, tag := range s.markTags() {
 		w.fixed = append(w.fixed, newWitness(tag, process))
 	}
 	s.beats.byProcess.Put(process, w)

@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/limpet-games/limpet/internal/storedump"
 	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/storetest"
@@ -170,7 +172,7 @@ func TestSlotsThatMove(t *testing.T) {
 	url = strings.Replace(url, "//", "//"+documentedUser(t, nodes...), 1)
 	for name, test := range map[string]func(*testing.T, *Store, []*storetest.Redis){
 		"rooms": testRoomsWhoseSlotMoves, "rooms that end and begin": testRoomsEndAndBegin,
-		"leases": testLeasesWhoseSlotMoves, "beats": testBeatsWhileSlotsMove,
+		"leases": testLeasesWhoseSlotMoves, "beats": testBeatsWhileSlotsMove, "listing for a backup": testListingWhileSlotsMove,
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := dialLimited(t, url)
@@ -309,5 +311,26 @@ func testBeatsWhileSlotsMove(t *testing.T, s *Store, nodes []*storetest.Redis) {
 		case 6:
 			m.finish()
 		}
+	}
+}
+
+// A listing says that it is incomplete if a slot is moving, or has moved while it ran.
+func testListingWhileSlotsMove(t *testing.T, s *Store, nodes []*storetest.Redis) {
+	ctx := wait.Context(t)
+	if _, err := s.Claim(ctx, []snapshot.ClaimRequest{{Room: "list/one", Holder: "h#1/1", Nonce: 1, Mode: wire.ModeCreate}}); err != nil {
+		t.Fatal(err)
+	}
+	list := func(during func()) error {
+		once := sync.OnceFunc(during)
+		return s.ListParts(ctx, func([]storedump.Part) { once() })
+	}
+	m := startMoving(t, nodes, s.roomKey("list/one"))
+	if err := list(func() {}); !errors.Is(err, storedump.ErrListingIncomplete) {
+		t.Errorf("while the slot is moving: %v", err)
+	}
+	m.finish()
+	wait.For(t, "a complete listing", func() error { return list(func() {}) })
+	if err := list(func() { startMoving(t, nodes, s.roomKey("list/two")).finish() }); !errors.Is(err, storedump.ErrListingIncomplete) {
+		t.Errorf("after a slot has moved: %v", err)
 	}
 }

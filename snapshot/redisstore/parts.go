@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -87,10 +88,21 @@ func eachPage(ctx context.Context, scan func(cursor uint64) *redis.ScanCmd, f fu
 
 // ListParts implements [storedump.Live], for backups.
 func (s *Store) ListParts(ctx context.Context, f func([]storedump.Part)) error {
-	nodes, err := s.masters(ctx)
+	nodes, before, err := s.readSharding(ctx)
 	if err != nil {
 		return err
 	}
+	if err := s.listPartsOn(ctx, nodes, f); err != nil {
+		return err
+	}
+	_, after, err := s.readSharding(ctx)
+	if err == nil && (before.isMigrating || !maps.Equal(before.slots, after.slots)) {
+		return fmt.Errorf("%w: the Redis Cluster is moving slots", storedump.ErrListingIncomplete)
+	}
+	return err
+}
+
+func (s *Store) listPartsOn(ctx context.Context, nodes map[string]redis.UniversalClient, f func([]storedump.Part)) error {
 	for _, node := range nodes {
 		scan := func(cursor uint64) *redis.ScanCmd { return node.Scan(ctx, cursor, "{"+s.cfg.Prefix+"*", importSteps) }
 		if err := eachPage(ctx, scan, func(keys []string) error { return s.listPartsOf(ctx, keys, f) }); err != nil {

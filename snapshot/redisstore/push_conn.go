@@ -30,6 +30,9 @@ func (e errorReply) Error() string { return string(e) }
 // pushMessage is a message that is not a reply.
 type pushMessage []any
 
+// confirmsSubscription reports whether the message takes the place of the reply to SUBSCRIBE.
+func (m pushMessage) confirmsSubscription() bool { return len(m) > 0 && m[0] == "subscribe" }
+
 // maxPushValue limits the length of a string or a list from the server. Its own limit for a key is far lower.
 const maxPushValue = 16 << 20
 
@@ -53,7 +56,7 @@ func (c *pushConn) receive(onPush func([]any)) error {
 		if err != nil {
 			return err
 		}
-		if message, ok := value.(pushMessage); ok {
+		if message, ok := value.(pushMessage); ok && !message.confirmsSubscription() {
 			onPush(message)
 			continue
 		}

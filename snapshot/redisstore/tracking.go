@@ -55,7 +55,8 @@ func (s *Store) Track(ctx context.Context) (storedump.Tracker, error) {
 	}
 	err = t.start(ctx, options)
 	if refusal, ok := errors.AsType[errorReply](err); ok {
-		err = fmt.Errorf("%w, which needs HELLO 3, CLIENT TRACKING and INFO (+@connection +info): %w", storedump.ErrNoTracking, refusal)
+		err = fmt.Errorf("%w, which needs HELLO 3, CLIENT TRACKING, SUBSCRIBE and INFO (+@connection +subscribe &{%s* +info): %w", storedump.ErrNoTracking,
+			s.cfg.Prefix, refusal)
 	}
 	if err != nil {
 		t.Close()
@@ -97,6 +98,11 @@ func (t *tracker) start(ctx context.Context, o *redis.Options) error {
 	if t.synced, err = t.sync(ctx); err != nil {
 		return err
 	}
+	// Nothing is published there. But Redis keeps the names for a tracker that hangs, at the expense of rooms, and by default it
+	// limits only the backlog of subscribers.
+	if _, err := t.conn.call(ctx, "SUBSCRIBE", "{"+t.store.cfg.Prefix+"}:tracking"); err != nil {
+		return err
+	}
 	if _, err := t.conn.call(ctx, "CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "{"+t.store.cfg.Prefix); err != nil {
 		return err
 	}
@@ -110,10 +116,14 @@ func runIDIn(info string) string { return runID.FindString(info) }
 // probeKey looks like a heartbeat, so that it does not count as data.
 func (s *Store) probeKey() string { return "{" + s.cfg.Prefix + "}:beat:tracking" }
 
+// probeSource begins with a deletion, after which even a full Redis accepts the write.
+const probeSource = `redis.call('DEL', KEYS[1])
+return redis.call('SET', KEYS[1], '1', 'PX', 1000)`
+
 // probe checks that a write is reported. A proxy may accept the commands and report nothing, which would look like an idle store.
 func (t *tracker) probe(ctx context.Context) error {
-	if err := t.store.client.Set(ctx, t.store.probeKey(), "1", time.Second).Err(); err != nil {
-		return fmt.Errorf("%w now: %w", storedump.ErrNoTracking, explained(err)) // a full Redis can still be read
+	if err := t.store.client.Eval(ctx, probeSource, []string{t.store.probeKey()}).Err(); err != nil {
+		return fmt.Errorf("%w now: %w", storedump.ErrNoTracking, explained(err)) // a Redis that refuses writes can still be read
 	}
 	if _, err := t.sync(ctx); err != nil {
 		return err

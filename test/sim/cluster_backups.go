@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -9,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/backup"
 	"github.com/limpet-games/limpet/internal/backup/bucket"
 	"github.com/limpet-games/limpet/internal/backup/check"
 	"github.com/limpet-games/limpet/internal/backup/hosted"
@@ -17,15 +19,17 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/roomd"
 	"github.com/limpet-games/limpet/internal/storedump"
+	"github.com/limpet-games/limpet/internal/storeloss"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/internal/testkit/dumptest"
 	"github.com/limpet-games/limpet/internal/testkit/membucket"
 	"github.com/limpet-games/limpet/internal/testkit/memstore"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/snapshot"
 )
 
 // clusterBackups gives every host --backup-to, so that the faults strike the host that makes the backups. Each backup that it
-// restores must be the store at one instant. The hosts must never take each other for another server, and must go on
+// restores must be the store at one instant, and not one that awaits a restore. The hosts must never take each other for another server, and must go on
 // after the last fault. It needs the store in memory, which stands for Redis.
 type clusterBackups struct {
 	s      *simulation
@@ -258,6 +262,9 @@ func (w *clusterBackups) verifyHead(last remote.Manifest) remote.Manifest {
 	if err == nil {
 		got, err = dumptest.OfSQLite(ctx, dir)
 	}
+	if err == nil {
+		err = checkIsWhole(ctx, dir, m.OfRedis.Origin.Store)
+	}
 	if err != nil {
 		w.s.failf(clusterBackupsName, "restore %s: %v", id, err)
 		return m
@@ -269,6 +276,17 @@ func (w *clusterBackups) verifyHead(last remote.Manifest) remote.Manifest {
 		w.compare(id, got)
 	}
 	return m
+}
+
+// checkIsWhole returns an error if the restored copy of the store with an ID has the record of a loss that is not settled.
+func checkIsWhole(ctx context.Context, dir string, id uint32) error {
+	return backup.WithTables(ctx, dir, func(store snapshot.Tables) error {
+		loss, _, err := storeloss.Read(ctx, store)
+		if loss.IsOpen(id) {
+			return errors.New("it is of a store that has lost data")
+		}
+		return err
+	})
 }
 
 // compare fails unless a backup has the store as it was at the backup's time.

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -76,5 +77,37 @@ func TestScriptedBackupsChangeTheirHost(t *testing.T) {
 			s.t.Errorf("the newest backup is %s, and the problems are %s", head, mustJSON(h.Problems))
 		}
 		w.verifyHead(last)
+	})
+}
+
+// A shard of the store loses its data, but not the one with the hosts' claim on the bucket.
+func TestScriptedBackupsPauseAfterALoss(t *testing.T) {
+	runScript(t, 2, func(s *script) {
+		w := newClusterBackups(s.simulation, s.r.fork()).(*clusterBackups)
+		s.workloads = []workload{w, newPayments(s.simulation, s.r.fork())}
+		for _, n := range s.nodes {
+			s.start(n)
+		}
+		s.awaitReady()
+		time.Sleep(4 * backupInterval)
+		defer s.nodeFaults.begin()()
+		s.store.SetMark("without a shard")
+		lost := time.Now()
+		for _, n := range s.hosts { // each leader finds out for itself
+			time.Sleep(time.Minute)
+			s.current(n).kill()
+			s.start(n)
+		}
+		time.Sleep(time.Minute)
+		if head := w.head(); head.Time.IsZero() || head.Time.After(lost) {
+			s.t.Errorf("the store has lost data at %v, and the newest backup is %s", lost, head)
+		}
+		w.verifyHead(remote.Manifest{})
+
+		s.callNode(s.hosts[0], http.MethodPost, "/v1/accept-loss", "", "{}")
+		if !eventually(3*backupInterval, func() bool { return w.head().Time.After(lost) }) {
+			s.t.Errorf("no backup follows accept-loss: %+v", w.statuses())
+		}
+		w.verifyHead(remote.Manifest{})
 	})
 }

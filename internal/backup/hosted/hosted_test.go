@@ -61,6 +61,13 @@ type testStore struct {
 
 func (s testStore) Imported(context.Context) (bool, error) { return s.imported, nil }
 
+func (s testStore) Identify(ctx context.Context) (mark, imported string, err error) {
+	if mark, _, err = s.Client.Identify(ctx); s.imported {
+		imported = "a backup"
+	}
+	return mark, imported, err
+}
+
 type host struct {
 	*Agent
 	cutOff atomic.Bool // from the store
@@ -272,4 +279,19 @@ func TestCheckOnRequest(t *testing.T) {
 			t.Errorf("after %d checks and an order: %+v, %v, %v", before, s.Check, waits, err)
 		}
 	})
+}
+
+func TestBackupsOutliveTheirDirectory(t *testing.T) {
+	for _, removed := range []string{"", datadir.ServerID, "remote/claim.json", "remote/mirror"} {
+		inWorld(t, func(t *testing.T, w *world) {
+			a := w.start("a#1")
+			time.Sleep(90 * time.Second)
+			must(t, os.RemoveAll(a.cfg.Dir.Path(removed)))
+			time.Sleep(remote.Interval + time.Second)
+			w.wantHead("a", 1)
+			if s := a.Status(); s.Error != "" || s.OtherServer {
+				t.Errorf("without %q, the host reports %+v", removed, s)
+			}
+		})
+	}
 }

@@ -56,7 +56,7 @@ func readState(ctx context.Context, store snapshot.Tables) (s state, err error) 
 
 // write changes rows, unless the table has changed since s was read.
 func (s state) write(ctx context.Context, store snapshot.Tables, rows map[string][]byte) error {
-	return store.ChangeTable(ctx, offsite.StateTable, s.Revision, s.Revision+1, rows)
+	return offsite.ChangeState(ctx, store, s.Revision, rows)
 }
 
 // maxConflicts limits the attempts of a write. Only the leader's two goroutines and an operator compete for the table.

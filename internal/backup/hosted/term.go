@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -45,9 +47,18 @@ func (a *Agent) lead(ctx context.Context, elected state) {
 	var work sync.WaitGroup
 	work.Go(func() { t.work(ctx) })
 	for retry.Sleep(ctx, poll) {
+		if t.running.Load() != nil && !t.hasDir() {
+			t.end(errDirEmptied)
+			break
+		}
 		_ = t.report(ctx, a.cfg.Node) // the host reports an outage of the store, and the next report repeats this one
 	}
 	work.Wait()
+	if errors.Is(context.Cause(ctx), errDirEmptied) {
+		a.cfg.Log.Warn().Str("dir", string(a.cfg.Dir)).Msg("somebody has removed files of the backups: beginning again")
+		a.removeCopy()
+		return
+	}
 	if errors.Is(context.Cause(ctx), remote.ErrSuperseded) {
 		a.cfg.Log.Warn().Msg("this host no longer makes the remote backups: the store names another, or has lost data")
 		return
@@ -57,6 +68,15 @@ func (a *Agent) lead(ctx context.Context, elected state) {
 	if err := t.report(last, ""); err != nil {
 		a.cfg.Log.Warn().Err(err).Stringer("after", Patience).Msg("cannot hand the remote backups on: another host will take them")
 	}
+}
+
+// errDirEmptied ends a term without a last backup. The table still names this host, so its next term follows at once.
+var errDirEmptied = fmt.Errorf("its files are gone: %w", remote.ErrSuperseded)
+
+// hasDir reports whether the files that begin has written are still there. They may be in the temporary directory.
+func (t *term) hasDir() bool {
+	needed := []string{datadir.BackupKey, datadir.BackupURL, datadir.ServerID, path.Join(datadir.Remote, remote.ClaimFile)}
+	return !slices.ContainsFunc(needed, func(name string) bool { return !t.cfg.Dir.Has(name) })
 }
 
 // write is [writeAsLeader], and ends the term if that is over.

@@ -1,4 +1,4 @@
-// Package mirror keeps a SQLite copy of a store that is in use, such as Redis, so that both have the same remote backups.
+// Package mirror keeps a SQLite copy of a store that is in use, such as Redis, so that both have the same backups.
 //
 // A refresh asks the store which parts have changed up to some instant, reads those, and asks again. If none of them has
 // changed meanwhile, the copy is the store as it was at that instant. Otherwise it reads the new changes, which are fewer
@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -52,13 +53,14 @@ type Config struct {
 
 // Mirror is a copy of a store. It is not safe for concurrent use.
 type Mirror struct {
-	cfg     Config
-	to      *sqlitestore.Mirror // nil until it is opened
-	tracker storedump.Tracker   // nil if the next refresh must read everything
-	scanned time.Time           // when everything was last read
-	behind  []storedump.Part    // changed since the instant of the last refresh
-	lost    map[string]bool     // see [backup.Cut]
-	job     *pace.Job
+	cfg      Config
+	to       *sqlitestore.Mirror // nil until it is opened
+	tracker  storedump.Tracker   // nil if the next refresh must read everything
+	scanned  time.Time           // when everything was last read
+	behind   []storedump.Part    // changed since the instant of the last refresh
+	lost     map[string]bool     // see [backup.Cut]
+	wasWhole bool                // it has had all parts since it was opened
+	job      *pace.Job
 }
 
 // New returns a mirror that has read nothing yet. It goes on with the store in cfg.Dir, if there is one.
@@ -68,6 +70,10 @@ func New(cfg Config) *Mirror { return &Mirror{cfg: cfg, lost: map[string]bool{}}
 func (m *Mirror) Refresh(ctx context.Context) (cut backup.Cut, err error) {
 	m.job = pace.Start(time.Millisecond, pace.Times(3, maxRest))
 	m.job.CatchUp = true
+	if _, err := os.Stat(filepath.Join(m.cfg.Dir, sqlitestore.FileName)); err != nil && m.to != nil {
+		m.cfg.Log.Warn().Err(err).Msg("the copy of Redis is gone, so the next backup reads the whole store")
+		m.Close()
+	}
 	if m.to == nil {
 		if m.to, err = sqlitestore.OpenMirror(ctx, m.cfg.Dir); err != nil {
 			return cut, m.discard(ctx, err)
@@ -87,7 +93,7 @@ func (m *Mirror) refresh(ctx context.Context) (backup.Cut, error) {
 		if err == nil {
 			return m.catchUp(ctx, append(m.behind, changed...))
 		}
-		m.cfg.Log.Warn().Err(err).Msg("the next remote backup reads the whole store")
+		m.cfg.Log.Warn().Err(err).Msg("the next backup reads the whole store")
 	}
 	m.endTracking()
 	began := time.Now()
@@ -121,10 +127,16 @@ func (m *Mirror) scan(ctx context.Context) error {
 		parts = append(parts, listed...)
 		m.job.Rest(ctx)
 	})
-	if err != nil {
+	// A copy that was whole can then miss only parts that are newer than the last refresh, and only until the next.
+	isTolerable := errors.Is(err, storedump.ErrListingIncomplete) && m.wasWhole
+	if err != nil && !isTolerable {
 		return err
 	}
-	return m.copy(ctx, m.inOrder(parts))
+	if err := m.copy(ctx, m.inOrder(parts)); err != nil {
+		return err
+	}
+	m.wasWhole = true
+	return nil
 }
 
 // inOrder sorts parts, and removes those that repeat or are omitted.
@@ -320,5 +332,5 @@ func (m *Mirror) Close() {
 	if m.to != nil {
 		_ = m.to.Close() // its writes are committed
 	}
-	m.to = nil
+	m.to, m.wasWhole = nil, false
 }

@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -210,6 +211,37 @@ func TestDamagedCopyIsMadeAgain(t *testing.T) {
 	if _, err := m.Refresh(t.Context()); err == nil {
 		t.Error("the damage is not reported")
 	}
+	refresh(t, m)
+	wantSame(t, contents(t, m), store)
+}
+
+// resharding is a store whose listings miss everything while it is moving.
+type resharding struct {
+	storedump.Live
+	isMoving *bool
+}
+
+func (r resharding) ListParts(ctx context.Context, f func([]storedump.Part)) error {
+	if *r.isMoving {
+		return storedump.ErrListingIncomplete
+	}
+	return r.Live.ListParts(ctx, f)
+}
+
+func (resharding) Track(context.Context) (storedump.Tracker, error) {
+	return nil, storedump.ErrNoTracking
+}
+
+func TestOnlyAWholeCopyGoesOnWhileSlotsMove(t *testing.T) {
+	store, isMoving := memstore.New(), true
+	p, m := newPurses(t, store, 5), newMirror(t, resharding{store, &isMoving}, t.TempDir())
+	if _, err := m.Refresh(t.Context()); !errors.Is(err, storedump.ErrListingIncomplete) {
+		t.Fatalf("the first copy: %v", err)
+	}
+	isMoving = false
+	refresh(t, m)
+	isMoving = true
+	must(t, p.save(3, "later"))
 	refresh(t, m)
 	wantSame(t, contents(t, m), store)
 }

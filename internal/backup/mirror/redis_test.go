@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -24,7 +25,7 @@ import (
 )
 
 // rights are those of Limpet's own user in docs/operations/redis.md.
-const rights = "on >secret resetchannels ~{limpet* +@read +@write +@scripting +@connection +select +wait +asking +cluster +command +time +info +role +config|get"
+const rights = "on >secret resetchannels &{limpet* ~{limpet* +subscribe +@read +@write +@scripting +@connection +select +wait +asking +cluster +command +time +info +role +config|get"
 
 // startRedis returns the store of Limpet's own user with some more rules, and a client of the administrator.
 func startRedis(t *testing.T, more string, args ...string) (*redisstore.Store, *redis.Client) {
@@ -158,12 +159,15 @@ func TestEverythingInRedisIsCopied(t *testing.T) {
 	}
 }
 
+// tracking matches a connection that tracks changes, in CLIENT LIST.
+var tracking = regexp.MustCompile(` flags=\w*t`)
+
 func TestCopyOutlivesTheLossOfTracking(t *testing.T) {
 	store, admin := startRedis(t, "")
 	p, m := fill(t, store), newMirror(t, store, t.TempDir())
 	refresh(t, m)
 	for line := range strings.Lines(admin.ClientList(t.Context()).Val()) {
-		if strings.Contains(line, " flags=t") {
+		if tracking.MatchString(line) {
 			must(t, admin.ClientKillByFilter(t.Context(), "ID", strings.TrimPrefix(strings.Fields(line)[0], "id=")).Err())
 		}
 	}
@@ -269,5 +273,26 @@ func TestRedisIsCopiedAtOneInstant(t *testing.T) {
 		if most > previous {
 			instants, previous = instants+1, most
 		}
+	}
+}
+
+func TestFullRedisIsCopiedAtOneInstant(t *testing.T) {
+	store, admin := startRedis(t, "")
+	fill(t, store)
+	must(t, admin.ConfigSet(t.Context(), "maxmemory", "1").Err())
+	m := newMirror(t, store, t.TempDir())
+	if cut := refresh(t, m); cut.Why != "" {
+		t.Errorf("the copy is not of one instant: %s", cut.Why)
+	}
+	wantSame(t, contents(t, m), store)
+	must(t, store.ChangeTable(t.Context(), "backups", 0, 1, map[string][]byte{"none": nil, "leader": []byte("host")})) // see offsite.ChangeState
+}
+
+func TestRedisLimitsWhatItKeepsForATracker(t *testing.T) {
+	store, admin := startRedis(t, "")
+	refresh(t, newMirror(t, store, t.TempDir()))
+	subscribers, err := admin.Do(t.Context(), "CLIENT", "LIST", "TYPE", "pubsub").Text()
+	if err != nil || !tracking.MatchString(subscribers) {
+		t.Errorf("the tracker is not among the clients with a limit: %q, %v", subscribers, err)
 	}
 }

@@ -90,9 +90,9 @@ func (cfg ExportConfig) export(ctx context.Context, to Destination) (damage *sql
 		Every: remote.Interval, Keep: DefaultKeep, Server: ServerName(cmp.Or(cfg.Dir, datadir.Dir(cfg.Store))), Log: zerolog.Nop(), Files: cfg.files,
 	}
 	if cfg.Redis != nil {
-		m := newMirror(cfg.Redis, uploads.Store, uploads.Log)
+		m := newRedisCopy(cfg.Redis, uploads.Store, uploads.Log)
 		defer m.Close()
-		uploads.Redis, uploads.Refresh = cfg.Redis, m.Refresh
+		uploads.Redis, uploads.Refresh = cfg.Redis, m.refresh
 	} else if damage, err = copyStore(ctx, cfg.Store, uploads.Store); err != nil {
 		return nil, err
 	}
@@ -102,7 +102,9 @@ func (cfg ExportConfig) export(ctx context.Context, to Destination) (damage *sql
 		}
 		uploads.Damaged = append(uploads.Damaged, damage.Tables...)
 	}
-	_, err = remote.NewUploader(uploads).Once(ctx)
+	if _, err = remote.NewUploader(uploads).Once(ctx); errors.Is(err, remote.ErrOtherStore) {
+		err = fmt.Errorf("the Redis has lost data or was replaced since the last backup in %s: if it is right, name a new directory", to)
+	}
 	return damage, err
 }
 

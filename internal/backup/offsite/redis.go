@@ -4,15 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 
 	"github.com/rs/zerolog"
 
+	"github.com/limpet-games/limpet/internal/backup"
 	"github.com/limpet-games/limpet/internal/backup/mirror"
 	"github.com/limpet-games/limpet/internal/backup/remote"
 	"github.com/limpet-games/limpet/internal/ops/access"
 	"github.com/limpet-games/limpet/internal/ops/deletion"
 	"github.com/limpet-games/limpet/internal/storedump"
+	"github.com/limpet-games/limpet/internal/storeloss"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/snapshot"
 )
@@ -21,6 +24,9 @@ import (
 type Redis interface {
 	storedump.Live
 	snapshot.Tables
+	// Identify returns the store's [snapshot.Beat.Mark], and the ID of the store with which it was last filled, if any. It
+	// changes nothing.
+	Identify(context.Context) (mark, imported string, err error)
 }
 
 const (
@@ -33,8 +39,43 @@ const (
 	mirrorDir = datadir.Remote + "/mirror"
 )
 
-func newMirror(from Redis, dir string, log zerolog.Logger) *mirror.Mirror {
-	return mirror.New(mirror.Config{From: from, Dir: dir, Omit: storedump.Part{Kind: storedump.TablePart, Name: StateTable}, Log: log})
+// redisCopy is the mirror of a Redis.
+type redisCopy struct {
+	*mirror.Mirror
+	from Redis
+}
+
+func newRedisCopy(from Redis, dir string, log zerolog.Logger) *redisCopy {
+	omit := storedump.Part{Kind: storedump.TablePart, Name: StateTable}
+	return &redisCopy{mirror.New(mirror.Config{From: from, Dir: dir, Omit: omit, Log: log}), from}
+}
+
+// refresh implements [remote.Config.Refresh].
+func (c *redisCopy) refresh(ctx context.Context) (cut backup.Cut, err error) {
+	before, err := originOf(ctx, c.from)
+	if err != nil {
+		return cut, err
+	}
+	if cut, err = c.Refresh(ctx); err != nil {
+		return cut, err
+	}
+	if cut.Origin, err = originOf(ctx, c.from); err == nil && cut.Origin != before {
+		err = errors.New("the Redis has lost data or was restored while it was copied")
+	}
+	return cut, err
+}
+
+func originOf(ctx context.Context, store Redis) (backup.Origin, error) {
+	mark, imported, err := store.Identify(ctx)
+	if err != nil {
+		return backup.Origin{}, fmt.Errorf("copy from Redis: %w", err)
+	}
+	loss, _, err := storeloss.Read(ctx, store)
+	if err != nil {
+		return backup.Origin{}, fmt.Errorf("copy from Redis: %w", err)
+	}
+	id := storeloss.ID(mark)
+	return backup.Origin{Store: id, Import: imported, AwaitsRestore: loss.IsOpen(id), IsSettled: loss.Store == id && loss.Settled}, nil
 }
 
 // redisLasting provides the bans and the records of deleted users in Redis.
@@ -83,10 +124,18 @@ func recordIdentity(ctx context.Context, store snapshot.Tables, dir datadir.Dir)
 	}
 	table, err := store.Table(ctx, StateTable, 0)
 	if err == nil && string(table.Rows[IdentityRow]) != string(identity) {
-		err = store.ChangeTable(ctx, StateTable, table.Revision, table.Revision+1, map[string][]byte{IdentityRow: identity})
+		err = ChangeState(ctx, store, table.Revision, map[string][]byte{IdentityRow: identity})
 	}
-	if err != nil && !errors.Is(err, snapshot.ErrFull) { // a full Redis is still worth a backup
+	if err != nil {
 		return fmt.Errorf("record the backups in Redis: %w", err)
 	}
 	return nil
+}
+
+// ChangeState changes rows of [StateTable], unless that has changed since a revision. It works on a full Redis, where a backup
+// matters most: that accepts any change of a table that deletes a row, even one that does not exist.
+func ChangeState(ctx context.Context, store snapshot.Tables, revision uint64, rows map[string][]byte) error {
+	all := map[string][]byte{"none": nil}
+	maps.Copy(all, rows)
+	return store.ChangeTable(ctx, StateTable, revision, revision+1, all)
 }

@@ -14,7 +14,6 @@ import (
 
 	"github.com/limpet-games/limpet/internal/backup"
 	"github.com/limpet-games/limpet/internal/backup/bucket"
-	"github.com/limpet-games/limpet/internal/backup/mirror"
 	"github.com/limpet-games/limpet/internal/backup/remote"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
@@ -51,7 +50,7 @@ type Service struct {
 	cfg      Config
 	store    string // the directory of the embedded store, or of the mirror
 	uploader *remote.Uploader
-	mirror   *mirror.Mirror // nil with the embedded store
+	mirror   *redisCopy // nil with the embedded store
 	lasting  redisLasting
 }
 
@@ -72,8 +71,8 @@ func New(cfg Config) (*Service, error) {
 	}
 	if cfg.Redis != nil {
 		s.store = dir.Path(mirrorDir)
-		s.mirror = newMirror(cfg.Redis, s.store, cfg.Log)
-		uploads.Redis, uploads.Refresh = cfg.Redis, s.mirror.Refresh
+		s.mirror = newRedisCopy(cfg.Redis, s.store, cfg.Log)
+		uploads.Redis, uploads.Refresh = cfg.Redis, s.mirror.refresh
 		if cfg.Announce == nil {
 			uploads.Announce = func(ctx context.Context, _ remote.Standing) error { return recordIdentity(ctx, cfg.Redis, dir) }
 		}

@@ -104,7 +104,7 @@ func (a *attempt) readBucket(ctx context.Context) error {
 		return err
 	}
 	a.collectSent()
-	return nil
+	return a.checkOrigin()
 }
 
 // findHead lists the end of the bucket or, from time to time, all of it.
@@ -163,7 +163,7 @@ func (a *attempt) recallFiles(ctx context.Context) error {
 				return err
 			}
 		}
-		a.files, a.remembered = map[string]storedFile{}, m.Remembered
+		a.files, a.remembered, a.origin = map[string]storedFile{}, m.Remembered, m.origin()
 		if !a.beginsGeneration() { // the reason for the restore may be a damaged blob
 			maps.Copy(a.files, m.Files)
 			a.update(func() { a.status.Damaged = m.Damaged })
@@ -255,8 +255,8 @@ func (a *attempt) commit(ctx context.Context, more ...File) error {
 	if err := a.cfg.putManifest(ctx, id, m); err != nil {
 		return err
 	}
-	tookOver := a.beginsGeneration() && !a.cfg.Exclusive
-	a.head, a.untilSurvey = id, a.untilSurvey-1
+	tookOver := a.beginsGeneration()
+	a.head, a.origin, a.untilSurvey = id, m.origin(), a.untilSurvey-1
 	if tookOver {
 		if err := os.Remove(filepath.Join(a.cfg.Dir, takeOverFile)); !errors.Is(err, fs.ErrNotExist) {
 			return err

@@ -15,7 +15,8 @@ import (
 
 // The files in a server's own directory for remote backups. No backup includes them.
 const (
-	claimFile    = "claim.json"
+	// ClaimFile has the [Standing].
+	ClaimFile    = "claim.json"
 	takeOverFile = "take-over"
 	stagingFile  = "changes.partial"
 	salvageDir   = "salvage.partial"
@@ -45,7 +46,7 @@ type claim struct {
 var ErrOtherServer = errors.New("another server has written the newest backup")
 
 func readClaim(dir string) (c claim, err error) {
-	path := filepath.Join(dir, claimFile)
+	path := filepath.Join(dir, ClaimFile)
 	raw, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return c, nil
@@ -73,7 +74,7 @@ func (c claim) write(dir string) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := atomicfile.Copy(filepath.Join(dir, claimFile), atomicfile.Options{}, bytes.NewReader(raw)); err != nil {
+	if err := atomicfile.Copy(filepath.Join(dir, ClaimFile), atomicfile.Options{}, bytes.NewReader(raw)); err != nil {
 		return err
 	}
 	atomicfile.SyncDir(dir)

@@ -53,7 +53,7 @@ func (a *attempt) findOwnPosition(ctx context.Context) error {
 	}
 	a.claim = claim{Source: a.cfg.Identity}
 	a.next = ID{Generation: a.head.Generation, number: a.head.number + 1}
-	if a.head == (ID{}) || a.isNewStore {
+	if a.head == (ID{}) || a.isNewStore || a.isToTakeOver() {
 		a.next.Generation++
 	}
 	return nil
@@ -90,10 +90,16 @@ func (a *attempt) findPosition(ctx context.Context) error {
 	return nil
 }
 
+// isToTakeOver reports whether an operator has called [TakeOver].
+func (a *attempt) isToTakeOver() bool {
+	_, err := os.Lstat(filepath.Join(a.cfg.Dir, takeOverFile))
+	return err == nil
+}
+
 // recallClaim reads the claim, or makes a new one if the operator has ordered a takeover.
 func (a *attempt) recallClaim(ctx context.Context) (err error) {
 	a.claim, err = readClaim(a.cfg.Dir)
-	if _, noOrder := os.Lstat(filepath.Join(a.cfg.Dir, takeOverFile)); noOrder == nil {
+	if a.isToTakeOver() {
 		a.claim = claim{Known: a.claim.Known, Inherited: a.head.String()} // it may replace an unreadable one
 		_, err := a.readHead(ctx)
 		return err

@@ -82,6 +82,7 @@ type Uploader struct {
 	damaged   atomic.Pointer[string] // see Replace; nil once a backup has done without it
 
 	head        ID                    // as last seen or written
+	origin      backup.Origin         // of the last readable backup; known together with files
 	untilSurvey int                   // backups
 	files       map[string]storedFile // known to be in the bucket; nil until the head has been read
 	base        *job[base]            // being uploaded, or waiting for its first backup

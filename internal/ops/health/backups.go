@@ -13,7 +13,7 @@ import (
 // The conditions of backups.
 var (
 	BackupsFail = condition(byAll, api.Warning, "backups_fail", Condition{
-		Title: "Backups are failing or late", Runbook: "LimpetBackupsFail", causes: []*Condition{StoreSilent},
+		Title: "Backups are failing or late", Runbook: "LimpetBackupsFail", causes: []*Condition{StoreSilent, StoreAwaitsRestore},
 		Do: "Check the bucket's address, credentials and quota, or the directory's free space. The server retries by itself, " +
 			"and players are not affected."})
 	BackupCheckFails = condition(byAll, api.Warning, "backup_check_fails", Condition{

@@ -148,3 +148,9 @@ func (t *Tracker) Instant() *Snapshot { return &Snapshot{t.seen} }
 
 // Close implements storedump.Tracker.
 func (*Tracker) Close() {}
+
+// Identify returns the store's mark, as Redis does for backups. It was never filled by an import.
+func (c *Client) Identify(ctx context.Context) (mark, imported string, err error) {
+	mark, err = call(ctx, c, "Identify", func(s *Store) (string, error) { return s.mark, nil })
+	return mark, "", err
+}

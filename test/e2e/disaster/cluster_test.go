@@ -67,7 +67,7 @@ func TestLostRedis(t *testing.T) {
 	first := awaitBackups(t, old.Hosts[0], madeAfter(time.Now()))
 	run("rooms read", "backup", "--check", "--redis", oldRedis)
 	run("made by "+first.Host, "ps", "--ops", ops)
-	run("using the remote backup", append([]string{"data", "export", "profile/" + ps.Guests[0].User, "--from", "1s", "--ops", ops}, bucket...)...)
+	run("using the backup", append([]string{"data", "export", "profile/" + ps.Guests[0].User, "--from", "1s", "--ops", ops}, bucket...)...)
 	run("cheater", "ban", "cheater", "--ops", ops)
 
 	leader, others := old.HostNamed(first.Host)
