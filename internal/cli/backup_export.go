@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 
 	"github.com/limpet-games/limpet/internal/backup/offsite"
 	"github.com/limpet-games/limpet/internal/node/daemon"
@@ -53,8 +56,12 @@ func export(ctx context.Context, name string, cfg offsite.ExportConfig, std Stre
 		return errors.New("a backup is a directory, not a file: name one, and pack that if you need a file")
 	}
 	to, err := offsite.ParseDestination(name)
-	if err == nil {
-		err = offsite.Export(ctx, to, cfg)
+	if err != nil {
+		return err
+	}
+	err = offsite.Export(ctx, to, cfg)
+	if _, isDamaged := errors.AsType[*sqlitestore.DamageError](err); err == nil || isDamaged {
+		err = errors.Join(err, giveToSudoer(string(to)))
 	}
 	if err != nil {
 		return err
@@ -65,6 +72,26 @@ func export(ctx context.Context, name string, cfg offsite.ExportConfig, std Stre
 	}
 	_, err = fmt.Fprintf(std.Out, "backed up %s to %s; keep it private, because its key is in it\n", contents, name)
 	return err
+}
+
+// giveToSudoer gives a directory to the user who has run sudo, if any, so that she can copy it to another machine.
+func giveToSudoer(dir string) error {
+	uid, uidErr := strconv.Atoi(os.Getenv("SUDO_UID"))
+	gid, gidErr := strconv.Atoi(os.Getenv("SUDO_GID"))
+	if uidErr != nil || gidErr != nil || os.Geteuid() != 0 {
+		return nil
+	}
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = root.Close() }()
+	return fs.WalkDir(root.FS(), ".", func(name string, _ fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		return root.Lchown(name, uid, gid)
+	})
 }
 
 // exitDamaged is the status of a command that has backed up what is readable of a damaged store.

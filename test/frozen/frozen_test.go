@@ -40,7 +40,7 @@ var forms = []struct {
 }{
 	{"folder", 7, (*thawed).useFolder},
 	{"redis", 7, (*thawed).fillRedis},
-	{"backup", 9, func(d *thawed) { d.run("restore", "backup.tar.gz", "--data", "data") }},
+	{"backup", 9, (*thawed).restoreCarried},
 	{"database", 9, func(d *thawed) { d.run("restore", "backup.db", "--data", "data/store") }},
 	{"bucket", 11, (*thawed).restoreBucket},
 	{"redis-bucket", 11, (*thawed).restoreToRedis},
@@ -56,7 +56,7 @@ func TestDataOfEveryReleaseOpensWhole(t *testing.T) {
 		name, _, _ := strings.Cut(line, " ")
 		release, isRelease := version.ReleaseOf(name)
 		for _, form := range forms {
-			if !isRelease || release < form.since {
+			if !isRelease || release < form.since || form.name == "database" && release > lastWithFiles {
 				continue
 			}
 			t.Run(name+"/"+form.name, func(t *testing.T) {
@@ -197,6 +197,17 @@ func (d *thawed) checkCrashed(store snapshot.Store) {
 			d.Errorf("%s has no entries after its checkpoint: %v", rooms[i], room.Err)
 		}
 	}
+}
+
+// lastWithFiles is the last release whose backup command writes a file, and not a directory.
+const lastWithFiles = 13
+
+func (d *thawed) restoreCarried() {
+	name := "backup"
+	if d.release <= lastWithFiles {
+		name = "backup.tar.gz"
+	}
+	d.run("restore", name, "--data", "data")
 }
 
 func (d *thawed) restoreBucket() {

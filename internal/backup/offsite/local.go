@@ -89,7 +89,7 @@ func (s *Service) useDefault(uploads *remote.Config) (err error) {
 }
 
 // sweepInterval is the time between two calls of sweep.
-const sweepInterval = time.Hour
+const sweepInterval = 10 * time.Minute
 
 // sweep removes the expired backups in the data directory that no uploader looks after, because they have deleted users' data:
 // the archives of earlier releases, and the default directory of a server that now has --backup-to.

@@ -69,7 +69,11 @@ func New(cfg Config) (*Service, error) {
 	if err := use(&uploads); err != nil {
 		return nil, err
 	}
-	if cfg.Redis != nil {
+	if cfg.Redis == nil {
+		if err := os.RemoveAll(dir.Path(mirrorDir)); err != nil { // of a server that has left Redis; it would keep deleted users
+			return nil, err
+		}
+	} else {
 		s.store = dir.Path(mirrorDir)
 		s.mirror = newRedisCopy(cfg.Redis, s.store, cfg.Log)
 		uploads.Redis, uploads.Refresh = cfg.Redis, s.mirror.refresh

@@ -89,7 +89,7 @@ func TestTutorial(t *testing.T) {
 	r.sh(r.server, "cmp mygame /usr/local/bin/mygame && sudo systemctl reload mygame")
 
 	b.do("save")
-	r.sh(r.server, r.drill("backup")+`[ "$(sudo stat -c %a mygame-backup)" = 700 ]`)
+	r.sh(r.server, r.drill("backup")+`[ "$(stat -c %a mygame-backup)" = 700 ]`)
 	r.sh(r.server, r.drill("restore"))
 	if returns("a restore"); last.Edition != "second" {
 		t.Errorf("the page is not the new one: %+v", last)
