@@ -18,7 +18,8 @@ import (
 //	u8 labels | each: str8 key, str8 value |
 //	u32 store ID | u16 lease count | u32 connections | u32 max connections |
 //	u64 a bit for each kind that is per user |
-//	str8 current client version | str8 minimum client version | str8 page
+//	str8 current client version | str8 minimum client version | str8 page |
+//	str8 executable, unless it does not fit
 //
 // The fields after the kinds are optional, as are those after the labels, which are omitted if they do not fit and no
 // later field is set. Bytes after the last field are ignored, so that a later build can add fields.
@@ -41,6 +42,16 @@ const (
 )
 
 func appendMeta(b []byte, n *Node) []byte {
+	all := appendFields(b, n)
+	if len(all)-len(b) <= maxMeta || n.Executable == "" {
+		return all
+	}
+	shorter := *n
+	shorter.Executable = ""
+	return appendFields(b, &shorter)
+}
+
+func appendFields(b []byte, n *Node) []byte {
 	flags := byte(max(0, n.Release-lastSilentRelease)) << releaseShift
 	if n.Draining {
 		flags |= flagDraining
@@ -63,7 +74,11 @@ func appendMeta(b []byte, n *Node) []byte {
 	for _, k := range n.Kinds {
 		b = wire.AppendStr8(b, k)
 	}
-	return appendClients(appendPerUser(appendPlacing(b, n), n), n)
+	b = appendClients(appendPerUser(appendPlacing(b, n), n), n)
+	if n.Executable != "" {
+		b = wire.AppendStr8(b, n.Executable)
+	}
+	return b
 }
 
 var errMetaVersion = errors.New("metadata version")
@@ -120,6 +135,9 @@ func decodeMeta(p []byte, n *Node) error {
 	readPerUser(&r, n)
 	if flags&flagClients != 0 {
 		readClients(&r, n)
+	}
+	if r.Err() == nil && r.Len() > 0 {
+		n.Executable = r.Str8("executable", maxBuild)
 	}
 	if err := r.Err(); err != nil {
 		return fmt.Errorf("node metadata: %w", err)

@@ -95,7 +95,8 @@ func NewMembers(cfg MembersConfig) (*Members, error) {
 	}
 	m.local = Node{
 		ID: m.self, Role: cfg.Role, Link: cfg.LinkAddr, Ops: cfg.OpsAddr, Routes: cfg.Routes, PerUser: cfg.PerUser, Release: cfg.Release,
-		Kinds: cfg.Kinds, Build: cfg.Build, Placements: cfg.Placements, Labels: cfg.Labels, started: uint64(cfg.clock().UnixMilli()),
+		Kinds: cfg.Kinds, Build: cfg.Build, Executable: cfg.Executable,
+		Placements: cfg.Placements, Labels: cfg.Labels, started: uint64(cfg.clock().UnixMilli()),
 	}
 	if err := checkMeta(&m.local); err != nil {
 		return nil, err

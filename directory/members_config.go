@@ -40,11 +40,12 @@ type MembersConfig struct {
 	AdvertiseAddr string // an IP address that other nodes can reach; default: the bound address
 	AdvertisePort int    // default: the bound port
 
-	LinkAddr string   // this process's link address, for other nodes
-	OpsAddr  string   // its operations address
-	Kinds    []string // the kinds that it serves; at most 64, and all metadata must fit in 480 bytes
-	Build    string   // its version, at most 48 bytes
-	Release  int      // as in Node
+	LinkAddr   string   // this process's link address, for other nodes
+	OpsAddr    string   // its operations address
+	Kinds      []string // the kinds that it serves; at most 64, and all metadata must fit in 480 bytes
+	Build      string   // its version, at most 48 bytes
+	Executable string   // as in Node
+	Release    int      // as in Node
 	// Placements maps each kind that is not placed by load to its Placement.String. Labels are the host's labels, for
 	// PlaceByLabels.
 	Placements map[string]string

@@ -19,7 +19,7 @@ func someNode() Node {
 }
 
 func TestMetaRoundTrip(t *testing.T) {
-	gateway := Node{Role: RoleGateway, Load: Load{Connections: 70_000, MaxConnections: 100_000}}
+	gateway := Node{Role: RoleGateway, Executable: "0123456789ab", Load: Load{Connections: 70_000, MaxConnections: 100_000}}
 	got := Node{}
 	if err := decodeMeta(append(appendMeta(nil, &gateway), "of a later build"...), &got); err != nil || !reflect.DeepEqual(got, gateway) {
 		t.Errorf("got %+v, %v, want %+v", got, err, gateway)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/clientversion"
+	"github.com/limpet-games/limpet/internal/sys/version"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -75,16 +76,17 @@ type Store struct {
 
 // Node is a live process, as gossip describes it. Nodes are immutable, and shared between goroutines.
 type Node struct {
-	ID       NodeID
-	Role     Role
-	Draining bool // accepts no new rooms
-	Load     Load
-	Gossip   string   // its gossip address, host:port
-	Link     string   // its link address
-	Ops      string   // its operations address
-	Build    string   // its program's version
-	Release  int      // of Limpet: N for version 0.N.x, or 0 up to 0.12.0
-	Kinds    []string // kinds that it serves, sorted; hosts only
+	ID         NodeID
+	Role       Role
+	Draining   bool // accepts no new rooms
+	Load       Load
+	Gossip     string   // its gossip address, host:port
+	Link       string   // its link address
+	Ops        string   // its operations address
+	Build      string   // its program's version
+	Executable string   // tells builds of one version apart, as in version.Identity; may be empty
+	Release    int      // of Limpet: N for version 0.N.x, or 0 up to 0.12.0
+	Kinds      []string // kinds that it serves, sorted; hosts only
 
 	Placements map[string]string // placement strategy of each kind that is not placed by load
 	PerUser    []string          // its kinds that have one room per user
@@ -102,6 +104,11 @@ type Node struct {
 // Before reports whether n's process started before o's, by their announced start times. IDs break ties.
 func (n *Node) Before(o *Node) bool {
 	return n.started < o.started || n.started == o.started && n.ID < o.ID
+}
+
+// Identity returns the identity of the node's build.
+func (n *Node) Identity() version.Identity {
+	return version.Identity{Name: n.Build, Executable: n.Executable}
 }
 
 // Serves reports whether the node is a host that serves a kind.

@@ -34,7 +34,7 @@ var errPerUser = &wire.Error{Code: wire.CodeUnavailable, RetryMS: 1000,
 
 // appendPerUser appends a bit for each of the node's kinds, unless all are 0 and no field follows.
 func appendPerUser(b []byte, n *Node) []byte {
-	if len(n.PerUser) == 0 && !n.hasClients() {
+	if len(n.PerUser) == 0 && !n.hasClients() && n.Executable == "" {
 		return b
 	}
 	var bits uint64

@@ -89,7 +89,8 @@ var only = map[string][]string{
 	"rooms/internal/mail":     {"rooms", "wire"},
 	"rooms/internal/courier":  {"rooms/internal/mail", "directory", "wire", "internal/cluster/link", "internal/sys/...", otherModules},
 	"rooms/internal/batch":    {"snapshot", "internal/sys/..."},
-	"rooms/internal/declared": {"rooms", "rooms/internal/compat", "rooms/internal/gamedata", "rooms/internal/route", "snapshot", "internal/state/schema", "internal/sys/timer", otherModules},
+	"rooms/internal/declared": {"rooms", "rooms/internal/compat", "rooms/internal/gamedata", "rooms/internal/route", "snapshot", "wire",
+		"internal/state/schema", "internal/sys/retry", "internal/sys/timer", otherModules},
 	"rooms/internal/reseal":   {"snapshot", "wire", "internal/ops/deletion", "internal/sys/retry", otherModules},
 	"rooms/internal/rewrite":  {otherModules},
 	"rooms/internal/runqueue": {"internal/sys/..."},
@@ -143,7 +144,7 @@ var only = map[string][]string{
 		"directory", "snapshot", "wire", "internal/ops/query", "internal/cluster/history", "internal/state/schema",
 		"internal/state/document", "internal/clientversion", "internal/sys/textfile",
 	},
-	"internal/ops/judge":  {"internal/ops/api"},
+	"internal/ops/judge":  {"internal/ops/api", "wire"},
 	"internal/ops/query":  {"internal/state/document", "internal/node/flags", otherModules},
 	"internal/ops/ticket": {"wire/...", "internal/ops/guest"},
 	"cmd/limpet/internal/starter/...": {

@@ -58,7 +58,7 @@ type Kind struct {
 	// "join.Pet" or "settings.Mode".
 	//
 	// Hosts reject the data of a client or a backend if it has a value in a field
-	// that only a later build declares, or that looks renamed, because one deploy has
+	// that no earlier build had, or that looks renamed, because one deploy has
 	// removed it and added another. The field's name here, such as "Sell.Price",
 	// makes them ignore that value instead. A deploy that takes a field of the shared
 	// state from open pages needs its name too, such as "shared.players.gold".
@@ -181,7 +181,8 @@ type Kind struct {
 	Inputs, Messages, Requests, Answers []any
 	// Constants holds values that the page needs too, such as the size of the
 	// map. "limpet types" writes them to a JavaScript module, as JSON. Values of
-	// type time.Duration become milliseconds, at any depth.
+	// type time.Duration become milliseconds, at any depth. A deploy is refused if
+	// it would take a saved constant of a named integer type for another one.
 	Constants map[string]any
 }
 

@@ -13,15 +13,14 @@ import (
 //	Routes: []rooms.Route{rooms.OnInput((*game).move), rooms.OnRequest((*game).buy)}
 //
 // Its argument In is a named struct. Senders encode it as a JSON object with the
-// name of the Go type in the field "type", as [Encode] does. Unknown fields are
-// ignored, and missing ones are zero. Invalid JSON, an unknown type or a field
-// of the wrong type is rejected with an error that says so, and no function is
-// called. So is a value in a field that looks renamed, or that only a later build
-// of the game declares; see [Kind.Obsolete].
+// name of the Go type in the field "type", as [Encode] does. Missing fields are
+// zero, and a field that a deploy has removed is ignored. Invalid JSON, an unknown
+// type, a field of the wrong type or a value in any other unknown field is rejected
+// with an error that says so, and no function is called; see [Kind.Obsolete].
 //
 // Between rooms, only a field that the sender's own build would ignore is
-// ignored. For any other, the room first moves to a build that reads it. If there
-// is none, a message or a transfer fails, and a reply waits like a failed call.
+// ignored. With any other, a message waits for the rollout and then fails, a
+// transfer fails, and a reply waits like a failed call.
 //
 // JSON omits unexported fields, so a kind is invalid if In has one at any depth,
 // unless it is tagged `json:"-"`. A result may have them beside exported ones.

@@ -19,12 +19,12 @@ func TestRetiringAKind(t *testing.T) {
 	m := newMachine(t, variant{Version: "v1"})
 	server := m.serve("--hosts", "1")
 	m.upload("next", variant{Version: "v2", Kind: "other"})
-	const advice = "reload --watch-for 1ms next --accept retired:count\n"
-	m.run(1, advice, "reload", "--watch-for", "1ms", "next") // by the plan
+	const advice = "rollout --watch-for 1ms next --accept retired:count\n"
+	m.run(1, advice, "rollout", "--watch-for", "1ms", "next") // by the plan
 	ann := m.join(client.NewGuest, 0)
 	ann.play("v1", "")
 	ann.save()
-	m.run(1, advice, "reload", "--watch-for", "1ms", "next") // by the rehearsal
+	m.run(1, advice, "rollout", "--watch-for", "1ms", "next") // by the rehearsal
 	m.run(0, "build v2 is running", strings.Fields(advice)...)
 	server.stop()
 
@@ -47,8 +47,8 @@ func TestShorterRetentionHaltsAReload(t *testing.T) {
 	ann.play("v1", "")
 	ann.save()
 	m.upload("next", variant{Version: "v2", KeepFor: time.Hour})
-	m.run(1, "KeepFor is only 1h0m0s: 0 that are idle for that long already, and 1 more", "reload", "--watch-for", "1ms", "next")
-	m.run(0, "build v2 is running", "reload", "--watch-for", "1ms", "next", "--accept", "expired:count")
+	m.run(1, "KeepFor is only 1h0m0s: 0 that are idle for that long already, and 1 more", "rollout", "--watch-for", "1ms", "next")
+	m.run(0, "build v2 is running", "rollout", "--watch-for", "1ms", "next", "--accept", "expired:count")
 	m.run(0, "deploy v2, after v1", "data", "changes")
 }
 
@@ -74,10 +74,10 @@ func TestRenamedFieldIsNotReadAsZero(t *testing.T) {
 		}
 	}
 	m.upload("mygame", variant{Version: "v2", Renames: true})
-	m.run(1, `Obsolete: []string{"join.Price"}`, "reload", "--watch-for", "1ms")
-	m.run(0, "request Sell.Price is removed; old clients send it instead of Ask", "reload", "--watch-for", "1ms", "--accept", "undecodable:shop")
+	m.run(1, `Obsolete: []string{"join.Price"}`, "rollout", "--watch-for", "1ms")
+	m.run(0, "request Sell.Price is removed; old clients send it instead of Ask", "rollout", "--watch-for", "1ms", "--accept", "undecodable:shop")
 	check(`{"type":"Sell","Ask":7}`, "[40,7]")
 	server.stop()
 	m.serve("--hosts", "1")
-	check(`{"type":"Sell","sentAt":123}`, "[40,7,0]") // no build has had that field
+	check(`{"type":"Sell","Ask":8}`, "[40,7,8]")
 }

@@ -40,7 +40,6 @@ func newApp(game Game, typed string) *app {
 		{Title: "Run the game on one server", Commands: []cli.Command{
 			{Name: "serve", About: "run the game: page, gateway and room hosts", Run: a.runServe, Raw: true},
 			{Name: "install", About: "run serve as a systemd service", Run: a.runInstall},
-			{Name: "reload", About: "roll out this executable while people play", Run: a.runReload, Operand: cli.Files},
 			{Name: "restore", About: "bring back lost rooms, or return to a backup", Run: a.runRestore, Operand: cli.Files},
 		}},
 		{Title: "Run a node of a cluster", Commands: []cli.Command{
@@ -50,13 +49,6 @@ func newApp(game Game, typed string) *app {
 		{Title: "Try the game", Commands: []cli.Command{cli.Join(), cli.Rooms()}},
 	}
 	operations := cli.Operations(nil)
-	for _, g := range operations {
-		for j, c := range g.Commands {
-			if c.Name == "rollout" {
-				g.Commands[j].Run = a.unlessServed(c.Run)
-			}
-		}
-	}
 	legal := cli.Group{Title: "Licences", Commands: []cli.Command{
 		{Name: "licenses", About: "print the licences of the included software", Run: a.runLicenses},
 	}}
@@ -64,7 +56,8 @@ func newApp(game Game, typed string) *app {
 		Name: typed, About: game.Name + " is a multiplayer game, built with Limpet.", Version: version.About(),
 		Groups:  slices.Concat(own, operations, []cli.Group{legal}),
 		Command: command,
-		Daily:   []string{"serve", "install", "reload", "ps", "player", "data", "ban", "notice", "backup", "restore"},
+		Daily:   []string{"serve", "install", "rollout", "ps", "player", "data", "ban", "notice", "backup", "restore"},
+		Rollout: a.rollout,
 		Local:   func(data string) (cli.Local, error) { return cli.Served(a.name, data) },
 	}
 	return a
@@ -81,20 +74,6 @@ func (a *app) runLicenses(_ context.Context, args []string, s cli.Streams) int {
 	}
 	_, err := io.WriteString(s.Out, a.game.Notices)
 	return s.Status("licenses", err)
-}
-
-// unlessServed rejects a rollout to the children of serve. They run its copy of the executable, so the rollout would
-// report success without changing anything.
-func (a *app) unlessServed(rollout cli.RunFunc) cli.RunFunc {
-	return func(ctx context.Context, args []string, s cli.Streams) int {
-		if variable("ops") == "" && !cli.SelectsContext(args) && !hasFlag(args, "ops", "data", "confirm", "h", "help", flags.DescribeFlag) {
-			if found, err := datadir.Find(a.name, variable("data")); err == nil && found.Running {
-				return s.Status("rollout", errors.New("limpet serve runs this game: roll out a build with limpet reload, or go back with "+
-					"limpet reload --undo"))
-			}
-		}
-		return rollout(ctx, args, s)
-	}
 }
 
 // useLocalStore points an offline command of the game's main function to the store of serve, unless it has another.

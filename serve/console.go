@@ -91,7 +91,7 @@ func (srv *server) startRollback(ctx context.Context, id string, reloads chan<- 
 	case reloads <- run:
 		return <-started
 	case <-time.After(reloaderWait):
-		return errors.New("a reload is in progress: try again when it has finished")
+		return errors.New("a rollout is in progress: try again when it has finished")
 	}
 }
 

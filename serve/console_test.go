@@ -58,14 +58,14 @@ func TestConsoleRollsBack(t *testing.T) {
 	m := newMachine(t, variant{Version: "v1"})
 	server := m.serve("--hosts", "1")
 	c := m.console()
-	if _, book := c.request("GET", "/console/runbook.md", ""); !bytes.Contains(book, []byte("/mygame' reload --undo")) {
+	if _, book := c.request("GET", "/console/runbook.md", ""); !bytes.Contains(book, []byte("/mygame' rollout --undo")) {
 		t.Error("the runbook does not name this server's way back")
 	}
 
 	stale := c.idle()
 	m.run(1, "the server in "+stale.Data+" makes no remote backups", "backup", "--print-key", "--data", stale.Data)
 	m.upload("mygame", variant{Version: "v2"})
-	m.run(0, "build v2 is running", "reload", "--watch-for", "1ms")
+	m.run(0, "build v2 is running", "rollout", "--watch-for", "1ms")
 	if _, err := admin.RollBack.Call(t.Context(), c.Client, api.RollbackOrder{BuildID: stale.BuildID}); err == nil {
 		t.Fatal("a page that shows an earlier build rolls back the current one")
 	}
@@ -79,7 +79,7 @@ func TestConsoleRollsBack(t *testing.T) {
 	server.stop()
 	m.serve("--hosts", "1").logs("was rolled back")
 	m.get("", "page v1")
-	m.run(0, "build v2 is running", "reload", "--watch-for", "1ms")
+	m.run(0, "build v2 is running", "rollout", "--watch-for", "1ms")
 	if id := (builds{dir: m.data}).linked(rejectedLink); id != "" {
 		t.Errorf("build %s is deployed, but still rejected", id)
 	}

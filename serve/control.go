@@ -2,6 +2,7 @@ package serve
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -14,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/cli"
 	"github.com/limpet-games/limpet/internal/ops/judge"
 	"github.com/limpet-games/limpet/internal/ops/rollout"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
@@ -32,12 +34,24 @@ type reloadRequest struct {
 	Accept   judge.Accepted `json:"accept,omitempty"`
 	Undo     bool           `json:"undo,omitempty"` // the server's previous build takes the place of the executable
 
-	ShortWhenQuiet bool `json:"short_when_quiet,omitempty"`
+	ShortWhenQuiet bool          `json:"short_when_quiet,omitempty"`
+	Within         time.Duration `json:"within,omitempty"`
+	DryRun         bool          `json:"-"` // see dryRunPrefix
+}
+
+// dryRunPrefix precedes the JSON of a dry run. A server that would ignore a field for it, and deploy the build, hangs up instead.
+const dryRunPrefix = "dry run "
+
+func requestFor(o cli.RolloutOrder) reloadRequest {
+	return reloadRequest{
+		Force: o.Force, Tolerate: o.Tolerate, Accept: o.Accept, Undo: o.Undo, DryRun: o.DryRun, Within: o.Within,
+		WatchFor: max(o.WatchFor, time.Millisecond), Canary: o.Canary, ShortWhenQuiet: o.ShortWhenQuiet,
+	}
 }
 
 func (r reloadRequest) policy() rollout.Policy {
 	return rollout.Policy{
-		Force: r.Force, Tolerate: r.Tolerate, Accept: r.Accept, Within: rollout.DefaultWithin,
+		Force: r.Force, Tolerate: r.Tolerate, Accept: r.Accept, DryRun: r.DryRun, Within: cmp.Or(r.Within, rollout.DefaultWithin),
 		WatchFor: cmp.Or(r.WatchFor, rollout.DefaultWatch), Canary: r.Canary, ShortWhenQuiet: r.ShortWhenQuiet,
 	}
 }
@@ -60,6 +74,9 @@ func requestReload(dir datadir.Dir, r reloadRequest, executable io.Reader, out i
 		return fmt.Errorf("connect to limpet serve: %w", err)
 	}
 	defer func() { _ = conn.Close() }()
+	if r.DryRun {
+		_, _ = io.WriteString(conn, dryRunPrefix) // the next write fails too
+	}
 	sendErr := json.NewEncoder(conn).Encode(r)
 	if sendErr == nil {
 		_, sendErr = io.CopyN(conn, executable, r.Size)
@@ -164,6 +181,7 @@ func (srv *server) serveClient(ctx context.Context, conn net.Conn, requests chan
 		_ = json.NewEncoder(conn).Encode(srv.execute(ctx, request, requests)) // likewise
 		return
 	}
+	line, r.DryRun = bytes.CutPrefix(line, []byte(dryRunPrefix))
 	if err != nil || json.Unmarshal(line, &r) != nil {
 		return
 	}
@@ -195,7 +213,7 @@ var signalCanary = rollout.DefaultCanary
 func (srv *server) reloadFile(ctx context.Context) {
 	file, size, err := openExecutable(srv.state.Program)
 	if err != nil {
-		srv.log.Error().Err(err).Msg("reload failed")
+		srv.log.Error().Err(err).Msg("rollout failed")
 		return
 	}
 	defer func() { _ = file.Close() }()
@@ -218,16 +236,18 @@ func (srv *server) reloadLogged(ctx context.Context, r reloadRequest, executable
 	} else {
 		err = srv.reload(ctx, r, executable, out)
 	}
-	srv.recordBuilds(err == nil || srv.current.id != before)
+	deployed := err == nil && !r.DryRun
+	srv.recordBuilds(deployed || srv.current.id != before)
 	if err := srv.builds.prune(srv.current, srv.inUse()...); err != nil {
 		srv.log.Warn().Err(err).Msg("cannot remove old builds")
 	}
 	if err != nil {
-		srv.log.Error().Err(err).Msg("reload failed")
-		return err
+		srv.log.Error().Err(err).Msg("rollout failed")
 	}
-	srv.notDeployed.Store(nil)
-	return nil
+	if deployed {
+		srv.notDeployed.Store(nil)
+	}
+	return err
 }
 
 // lines receives the progress of a command, line by line.

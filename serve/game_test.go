@@ -8,6 +8,8 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"log"
+	"net"
 	"net/http"
 	"os"
 	"slices"
@@ -32,6 +34,8 @@ type variant struct {
 	Renames      bool   `json:",omitempty"` // a sale has an Ask instead of a Price
 	Forgets      bool   `json:",omitempty"` // it has no place for the count
 	Accounts     bool   `json:",omitempty"` // it passes for a game with accounts
+	Vault        string `json:",omitempty"` // it serves vaultGame instead, with that flaw or "none"
+	Port         string `json:",omitempty"` // on which its main function listens
 	Plain        *int   `json:",omitempty"` // it serves plainGame instead, after that many edits
 
 	KeepFor time.Duration `json:",omitempty"`
@@ -82,6 +86,16 @@ func (v variant) run() {
 	exits := v.Fault == "exit" || v.Fault == "later" && !absent("broken")
 	if exits && !slices.Contains(args, "describe") && !slices.Contains(args, "rehearse") {
 		panic("this build cannot be a host")
+	}
+	if v.Port != "" {
+		l, err := net.Listen("tcp", v.Port)
+		if err != nil {
+			log.Fatal(err)
+		}
+		go func() { _, _ = l.Accept() }() // keeps it open
+	}
+	if v.Vault != "" {
+		os.Exit(host.Command(args, os.Stdout, os.Stderr, vaultGame(v.Vault)...))
 	}
 	if v.Plain != nil {
 		os.Exit(host.Command(args, os.Stdout, os.Stderr, plainGame(*v.Plain)...))

@@ -24,7 +24,7 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-var reloadFlags = flag.String("reload", "--canary 3s --watch-for 1s", "the flags of the harmless deploys; empty for the defaults")
+var reloadFlags = flag.String("rollout", "--canary 3s --watch-for 1s", "the flags of the harmless deploys; empty for the defaults")
 
 func plainVariant(edits int) variant { return variant{Version: fmt.Sprint("v", edits), Plain: &edits} }
 
@@ -111,7 +111,7 @@ func listenForAlerts(t *testing.T) (url string, received func() string) {
 	}
 }
 
-func TestHarmlessDeploys(t *testing.T) {
+func TestHarmlessDeploysAndRollbacks(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t, plainVariant(0))
 	m.env = append(m.env, "LIMPET_MAX_CPU=0")
@@ -125,7 +125,9 @@ func TestHarmlessDeploys(t *testing.T) {
 	for edits := 1; edits < len(plainEdits); edits++ {
 		m.upload("mygame", plainVariant(edits))
 		began := time.Now()
-		reports += m.run(0, fmt.Sprintf("build v%d is running", edits), strings.Fields("reload "+*reloadFlags)...)
+		reports += m.run(0, fmt.Sprintf("build v%d is running", edits), strings.Fields("rollout "+*reloadFlags)...)
+		reports += m.run(0, fmt.Sprintf("build v%d is running", edits-1), "rollout", "--undo")
+		reports += m.run(0, fmt.Sprintf("build v%d is running", edits), "rollout", "--watch-for", "1ms")
 		t.Logf("%s: %s", plainEdits[edits], time.Since(began).Round(time.Second))
 		if fields := newPages[edits]; fields != "" {
 			w.add(3, fields)
@@ -134,7 +136,7 @@ func TestHarmlessDeploys(t *testing.T) {
 	w.wantAllSteps()
 	t.Logf("alerts: %q", alerts())
 	// A busy machine may cause other problems. Those that last for less than 30 s show only in the reports of the deploys.
-	for _, c := range []*health.Condition{health.RoomsFailing, health.HandlersFail, health.BehaviorChanged, health.InputsUndecodable} {
+	for _, c := range []*health.Condition{health.DataLost, health.BuildRefused, health.RoomsFailing, health.HandlersFail, health.InputsUndecodable} {
 		if strings.Contains(alerts(), c.Title) || (c.Severity != api.Hint && strings.Contains(reports, c.Title)) {
 			t.Errorf("%s is reported:\n%s", c.Code, reports)
 		}
@@ -152,15 +154,15 @@ func TestOneRefusalHasAllReasons(t *testing.T) {
 	must(t, w.rooms["m0"].Settle(wait.Context(t)))
 
 	m.upload("next", plainVariant(plainCareless))
-	out := m.run(1, "build v10 keeps running", "reload", "next")
+	out := m.run(1, "build v10 keeps running", "rollout", "next")
 	t.Log(out)
-	for _, want := range []string{`Obsolete: []string{"State.Laps"},`, `Obsolete: []string{"Step.Hop"}`, "reload next --accept retired:inn\n"} {
+	for _, want := range []string{`Obsolete: []string{"State.Laps"},`, `Obsolete: []string{"Step.Hop"}`, "rollout next --accept lost:meadow,retired:inn\n"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("the refusal lacks %q", want)
 		}
 	}
 	m.upload("next", plainVariant(plainAdvised))
-	m.run(0, "build v12 is running", "reload", "next", "--accept", "retired:inn", "--watch-for", "1s")
+	m.run(0, "build v12 is running", "rollout", "next", "--accept", "retired:inn", "--watch-for", "1s")
 	w.wantAllSteps()
 }
 
@@ -200,7 +202,7 @@ func TestOnlySeveralPlayersPanicsHaltAReload(t *testing.T) {
 				all = append(all, w.join("m0"))
 			}
 			m.upload("next", plainVariant(1))
-			reload := m.start("reload", "next", "--canary", "10s")
+			reload := m.start("rollout", "next", "--canary", "10s")
 			reload.logs("host-1 restarted")
 			for _, heckler := range all {
 				if _, err := heckler.Request(wait.Context(t), []byte(crash)); err == nil {

@@ -24,7 +24,7 @@ import (
 
 const aboutInstall = "Installs this executable as a systemd service that runs limpet serve with these settings, " +
 	"as an unprivileged user, and starts it. Run it again to change a setting: it keeps the others, prints what changes, and " +
-	"restarts the service. It rejects a build other than the one that the server runs: use limpet reload for that. " +
+	"restarts the service. It rejects a build other than the one that the server runs: use limpet rollout for that. " +
 	"With --redis it moves the rooms of the embedded store there. With --join it installs a room host or a gateway of a " +
 	"cluster, or both, in place of serve."
 

@@ -29,7 +29,7 @@ func (v service) checkSameBuild(bs builds, id string) error {
 		keep = v.program()
 	}
 	return fmt.Errorf("this would replace build %s with build %s, without a rehearsal or a canary\n"+
-		"to change only the settings, run install with %s; to change the build, start the server and run limpet reload "+
+		"to change only the settings, run install with %s; to change the build, start the server and run limpet rollout "+
 		"(or use --force to proceed anyway)", current.Version, version.Program(), keep)
 }
 
@@ -38,7 +38,7 @@ func checkRestoredBuild(bs builds) error {
 	const anyway = " (or use --force to proceed anyway)"
 	id := selfID()
 	if restored := idOf(bs.restored()); restored != "" && restored != id {
-		return fmt.Errorf("the restored server did not run build %s\nrun install with its build, %s, and deploy any other with limpet reload"+anyway,
+		return fmt.Errorf("the restored server did not run build %s\nrun install with its build, %s, and deploy any other with limpet rollout"+anyway,
 			version.Program(), bs.restored())
 	}
 	if bs.isRejected(id) {

@@ -17,7 +17,7 @@ import (
 const (
 	pagesLink    = "pages"
 	currentLink  = "current"  // to the directory of the build whose pages are served
-	previousLink = "previous" // to the directory of the build before, to which reload --undo returns
+	previousLink = "previous" // to the directory of the build before, to which rollout --undo returns
 	retiredFile  = "replaced" // in a build's directory; modified when its pages were last served
 )
 

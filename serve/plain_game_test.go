@@ -13,10 +13,10 @@ import (
 var plainEdits = []string{
 	1:  "add a field to an input",
 	2:  "remove a field of the input, which pages keep sending",
-	3:  "add a field to the state",
+	3:  "add a field to the state, which has no values yet",
 	4:  "reorder the fields of both",
 	5:  "add a kind",
-	6:  "change a rule",
+	6:  "change a rule, and give the new field values",
 	7:  "remove the input's newest field, and a field of the state that has no values",
 	8:  "raise the tick rate",
 	9:  "add another field to the input",
@@ -106,7 +106,7 @@ func meadowOf[State, Step any](edits int) rooms.Kind {
 	step := func(m *meadow[State], _ rooms.Room, _ rooms.Member, in Step) error {
 		m.add("Steps", reflect.ValueOf(in).FieldByName("DX").Int())
 		m.add("Karma", reward)
-		m.add("Laps", 1)
+		m.add("Laps", reward-1)
 		return nil
 	}
 	look := func(m *meadow[State], _ rooms.Room, _ rooms.Member, in Look) (State, error) {

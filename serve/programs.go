@@ -26,6 +26,9 @@ type programs struct {
 	dir      datadir.Dir
 }
 
+// mainAdvice follows the error of a game's main function, which may work in one process and fail in a second.
+const mainAdvice = "main runs in several processes at once, so it must not fail if a port is taken: serve HTTP with host.Handle"
+
 // offlineTimeout limits a command of a build. A rehearsal loads every stored room.
 const offlineTimeout = 10 * time.Minute
 
@@ -34,7 +37,7 @@ func (p programs) offline(ctx context.Context, b rollout.Build, args ...string) 
 	ctx, cancel := context.WithTimeout(ctx, offlineTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, b.Program, append(daemon.Words(p.settings.hostArgs), args...)...)
-	cmd.Env = p.settings.hostEnv(p.dir)
+	cmd.Env = append(p.settings.hostEnv(p.dir), rehearsal.OnlyChanged)
 	return output(cmd)
 }
 
@@ -47,7 +50,7 @@ func (p programs) Describe(ctx context.Context, b rollout.Build) (d api.Descript
 		err = json.Unmarshal(textfile.FindJSON(raw, `{"build":`), &d)
 	}
 	if err != nil {
-		return d, fmt.Errorf("build %s does not start: %w", b.Name, err)
+		return d, fmt.Errorf("build %s does not start: %w\n%s", b.Name, err, mainAdvice)
 	}
 	return d, nil
 }

@@ -27,5 +27,5 @@ func (srv *server) checkRelease(next build) error {
 }
 
 func withRestartAdvice(err error) error {
-	return fmt.Errorf("%w\na reload does not upgrade the server's own process: restart it with each release, or install the new build", err)
+	return fmt.Errorf("%w\na rollout does not upgrade the server's own process: restart it with each release, or install the new build", err)
 }

@@ -1,51 +1,43 @@
 package serve
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/signal"
 	"syscall"
-	"time"
 
 	"github.com/limpet-games/limpet/internal/cli"
-	"github.com/limpet-games/limpet/internal/node/flags"
-	"github.com/limpet-games/limpet/internal/ops/rollout"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/internal/sys/atomicfile"
 )
 
 const dataHelp = "data directory of limpet serve; found automatically"
 
-func (a *app) runReload(_ context.Context, args []string, std cli.Streams) int {
-	f := flags.New("limpet reload", "Rolls out this executable, or FILE, to the running limpet serve. Players stay connected. "+
-		"Exits with status 1 if the build cannot load the stored rooms, or fails or runs worse on a host; the previous build then keeps running.")
-	f.Operands("[FILE]", 0, 1)
-	var data string
-	var r reloadRequest
-	f.String(&data, "data", "", "DIR", dataHelp)
-	f.Bool(&r.Force, "force", "proceed even if stored rooms do not load or lose data, kinds are dropped or rollback is impossible")
-	f.Bool(&r.Undo, "undo", "return to the build from before the last reload")
-	f.Duration(&r.WatchFor, "watch-for", rollout.DefaultWatch, time.Millisecond, time.Hour, "time to monitor each host before continuing")
-	cli.CanaryFlag(f, &r.Canary)
-	cli.AcceptFlag(f, &r.Accept)
-	f.Int(&r.Tolerate, "tolerate", 0, 0, 1_000_000, "rooms per host that may fail or lose state before halting")
-	if status, ok := std.Parse(f, args); !ok {
-		return status
-	}
-	if r.Undo && len(f.Args()) > 0 {
-		return f.Bad(errors.New("--undo takes no file"))
-	}
-	var err error
-	if r.Canary, r.ShortWhenQuiet, err = cli.CanaryTime(f, r.Canary, r.WatchFor); err != nil {
-		return f.Bad(err)
+// rollout implements cli.Program.Rollout.
+func (a *app) rollout(o cli.RolloutOrder, std cli.Streams) (served bool, err error) {
+	found, err := datadir.Find(a.name, o.Data)
+	switch {
+	case err != nil:
+		return true, err
+	case found.Dir == "":
+		return false, nil
+	case found.State.Joined && !o.Undo && !sameContents(found.State.Program, self):
+		return true, fmt.Errorf("this machine belongs to a cluster: copy the build to %s on every machine, and run limpet rollout", found.State.Program)
+	case found.State.Joined:
+		return false, nil
+	case !found.Running:
+		return true, fmt.Errorf("limpet serve is not running in %s", found.Dir)
+	case o.Undo && len(o.Operands) > 0:
+		return true, errors.New("--undo takes no file")
+	case len(o.Operands) > 1:
+		return true, errors.New("limpet serve runs this game, so name one file, and no nodes")
 	}
 	signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE) // finish, even if the SSH session ends
 	defer outlastInterrupt(std.Err)()
-	err = a.reload(data, append(f.Args(), self)[0], r, std.Advice())
-	return std.Status("reload", cli.AdviseAccept(err, asTyped("reload", args)...))
+	err = a.reload(found, append(o.Operands, self)[0], requestFor(o), std.Advice())
+	return true, cli.AdviseAccept(err, asTyped("rollout", o.Args)...)
 }
 
 // asTyped returns the words that repeat a command. The path matters, because the executable is the build to deploy.
@@ -76,17 +68,7 @@ func outlastInterrupt(out io.Writer) (stop func()) {
 	}
 }
 
-func (a *app) reload(data, path string, r reloadRequest, out io.Writer) error {
-	found, err := a.find(data)
-	if err != nil {
-		return err
-	}
-	if found.State.Joined {
-		return fmt.Errorf("this machine belongs to a cluster: copy the build to %s on every machine, and run limpet rollout", found.State.Program)
-	}
-	if !found.Running {
-		return fmt.Errorf("limpet serve is not running in %s", found.Dir)
-	}
+func (a *app) reload(found datadir.Found, path string, r reloadRequest, out io.Writer) error {
 	if r.Undo {
 		return a.requestUndo(found, r, out)
 	}
@@ -105,6 +87,9 @@ func (a *app) reload(data, path string, r reloadRequest, out io.Writer) error {
 		}
 		return err
 	}
+	if r.DryRun {
+		return nil
+	}
 	return a.keepForRestart(found, file, out)
 }
 
@@ -115,7 +100,7 @@ func checkUnitReload(found datadir.Found, path string) error {
 	if _, byUnit := bs.running(); !byUnit || !bs.isBarred(idOf(path)) {
 		return nil
 	}
-	return fmt.Errorf("%s was rolled back, so it is not deployed: replace it or, to deploy it again, run that file's reload command", path)
+	return fmt.Errorf("%s was rolled back, so it is not deployed: replace it or, to deploy it again, run that file's rollout command", path)
 }
 
 // keepForRestart makes the next start of an installed server run the executable that it has just accepted.

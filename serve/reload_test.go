@@ -38,8 +38,8 @@ func TestBadBuildsLeaveTheOldOnePlaying(t *testing.T) {
 		{`of kind count did not load or start: "panic in serve.(*counter).Start`, variant{Version: "start", Fault: "start"}},
 	} {
 		m.upload("next", v.variant)
-		if out := m.run(1, v.says, "reload", "--watch-for", "1s", "next"); !strings.Contains(out, "build v1 keeps running") {
-			t.Errorf("reload of %s:\n%s", v.Version, out)
+		if out := m.run(1, v.says, "rollout", "--watch-for", "1s", "next"); !strings.Contains(out, "build v1 keeps running") {
+			t.Errorf("rollout of %s:\n%s", v.Version, out)
 		}
 		m.hostsRun(2, "v1")
 		ann.play("v1", "")
@@ -59,11 +59,11 @@ func TestBadBuildsLeaveTheOldOnePlaying(t *testing.T) {
 	must(t, server.Process.Signal(syscall.SIGHUP))
 	server.logs("build v2 is running")
 	ann.play("v2", "")
-	m.run(0, "build v2 is already running", "reload")
-	m.run(0, "build v1 is running", "reload", "--undo", "--watch-for", "1ms")
+	m.run(0, "build v2 is already running", "rollout")
+	m.run(0, "build v1 is running", "rollout", "--undo", "--watch-for", "1ms")
 	ann.play("v1", "")
 	m.get("", "page v1")
-	m.run(1, "nothing to undo", "reload", "--undo")
+	m.run(1, "nothing to undo", "rollout", "--undo")
 	m.run(0, "this would replace build v1 with build v2", "install", "--dry-run", "--data", string(m.data))
 	if out := m.run(0, "LIMPET_DATA", "install", "--dry-run", "--force", "--data", string(m.data)); strings.Contains(out, "FORCE") {
 		t.Errorf("the service's reloads would be forced:\n%s", out)
@@ -103,7 +103,7 @@ func TestStopDuringACanary(t *testing.T) {
 	server := m.serve("--hosts", "1")
 	m.join(client.NewGuest, 0).play("v1", "")
 	m.upload("mygame", variant{Version: "v2"})
-	reload := m.start("reload", "--watch-for", "1ms", "--canary", "1h")
+	reload := m.start("rollout", "--watch-for", "1ms", "--canary", "1h")
 	server.logs("host-1 is the canary")
 	server.stop()
 	if wait.Receive(t, "the reload ends", reload.exited); !strings.Contains(reload.log(), "the server is stopping") {
@@ -119,7 +119,7 @@ func TestCrashAfterAHostsOwnStep(t *testing.T) {
 	ann.play("v1", "")
 	ann.save()
 	m.upload("next", variant{Version: "v2"})
-	reload := m.start("reload", "--watch-for", "1ms", "--canary", "15s", "next")
+	reload := m.start("rollout", "--watch-for", "1ms", "--canary", "15s", "next")
 	server.logs("monitoring the cluster's health")
 	first := regexp.MustCompile(`(host-\d) is the canary`).FindStringSubmatch(server.log())[1]
 	server.signal(first, syscall.SIGKILL)
@@ -135,12 +135,12 @@ func TestUndoOutlastsACrashAndARestart(t *testing.T) {
 	m := newMachine(t, variant{Version: "v1"})
 	server := m.serve("--hosts", "2")
 	m.upload("mygame", variant{Version: "v2", Commit: "a prize"})
-	m.run(0, "build v2: a prize", "reload", "--watch-for", "1ms")
+	m.run(0, "build v2: a prize", "rollout", "--watch-for", "1ms")
 	m.run(0, "deploy v2 (a prize), after v1", "data", "changes")
 	if out, _ := m.command("ps").Output(); !bytes.Contains(out, []byte("a prize")) {
 		t.Errorf("ps does not name the commit:\n%s", out)
 	}
-	undo := m.start("reload", "--undo")
+	undo := m.start("rollout", "--undo")
 	server.logs("host-1 restarted, build v1")
 	server.signal("host-2", syscall.SIGKILL)
 	if wait.Receive(t, "the undo ends", undo.exited); !undo.ProcessState.Success() {
@@ -164,7 +164,7 @@ func TestReloadReplacesHostsThatAreDown(t *testing.T) {
 	server.signalHosts(syscall.SIGKILL)
 	wait.Until(t, "the hosts keep crashing", func() bool { return strings.Count(server.log(), "crashed (exit status 2)") >= 2 })
 	m.upload("mygame", variant{Version: "v2"})
-	m.run(0, "host-2 is down", "reload", "--watch-for", "1ms")
+	m.run(0, "host-2 is down", "rollout", "--watch-for", "1ms")
 	ann.play("v2", "")
 }
 
@@ -198,26 +198,26 @@ func TestStateVersions(t *testing.T) {
 	ann := m.join(client.NewGuest, 0)
 	ann.play("v1", "")
 	m.upload("v2", variant{Version: "v2", StateVersion: 2})
-	m.run(0, "a restart of the server brings back", "reload", "--watch-for", "1ms", "v2")
+	m.run(0, "a restart of the server brings back", "rollout", "--watch-for", "1ms", "v2")
 	ann.play("v2", "")
 	ann.save()
-	m.run(0, "build v1 is running", "reload", "--watch-for", "1ms")
+	m.run(0, "build v1 is running", "rollout", "--watch-for", "1ms")
 	ann.play("v1", "")
 	server.stop() // without waiting for a checkpoint
 
 	server = m.serve("--confirm-after", "1s", "--hosts", "1")
 	ann = m.join(client.NewGuest, ann.count)
-	m.run(0, "build v2 is running", "reload", "--watch-for", "1ms", "v2")
+	m.run(0, "build v2 is running", "rollout", "--watch-for", "1ms", "v2")
 	server.logs("confirmed the new state versions")
 	ann.play("v2", "")
 	ann.save()
-	m.run(1, "build v2 keeps running", "reload")
+	m.run(1, "build v2 keeps running", "rollout")
 
 	// There is no way back from a one-way build, even if it fails. The fix goes on top of it.
 	m.upload("v3", variant{Version: "v3", StateVersion: 3, OneWay: true, Fault: "exit"})
-	m.run(1, "keeps build v3", "reload", "v3")
+	m.run(1, "keeps build v3", "rollout", "v3")
 	m.upload("v4", variant{Version: "v4", StateVersion: 3, OneWay: true})
-	m.run(0, "build v4 is running", "reload", "--watch-for", "1ms", "v4")
+	m.run(0, "build v4 is running", "rollout", "--watch-for", "1ms", "v4")
 	ann.play("v4", "")
 }
 
@@ -230,7 +230,7 @@ func TestReloadOfAnIsolatedKind(t *testing.T) {
 	ann.play("v1", "")
 	ann.save()
 	m.upload("mygame", variant{Version: "v2"})
-	m.run(0, "rehearsed 1 stored rooms: 0", "reload", "--watch-for", "1ms")
+	m.run(0, "rehearsed 1 stored rooms: 0", "rollout", "--watch-for", "1ms")
 	ann.play("v2", "")
 }
 
@@ -252,6 +252,7 @@ func TestNodesOfACluster(t *testing.T) {
 	m.upload("next", variant{Version: "v2"})
 	must(t, os.Rename(filepath.Join(m.home, "next"), filepath.Join(m.home, "mygame")))
 	m.run(0, "rolled out: host, gateway", "rollout", "--ops", ops, "--watch-for", "0s")
+	ann.dials.Add(-1) // the gateway's restart costs one connection
 	ann.play("v2", "")
 	m.get("", "page v2")
 
@@ -313,13 +314,12 @@ func TestServeSaysWhatIsWrong(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t, variant{Version: "v1"})
 	listen := []string{"serve", "--listen", m.listen, "--ops", freeAddr(t)}
-	m.run(1, "found no data directory", "reload")
 	m.run(2, "it needs --domain", "serve", "--listen", "192.0.2.1:8080")
 	m.run(2, "--ops cannot follow --", "serve", "--", "--ops=127.0.0.1:1")
 	m.run(1, "holds other files", append(listen, "--data", ".")...)
 	m.run(2, "--isolate nothing", append(listen, "--", "--isolate", "nothing")...)
 	m.run(2, "gateway cannot start", append(listen, "--auth-issuer", "a")...)
-	m.run(1, "is not running", "reload")
+	m.run(1, "is not running", "rollout")
 	must(t, m.data.WriteState(datadir.State{Redis: true}))
 	m.run(1, "last kept its rooms in Redis", listen...)
 	must(t, m.data.WriteState(datadir.State{}))
@@ -330,26 +330,27 @@ func TestServeSaysWhatIsWrong(t *testing.T) {
 	m.run(0, `LIMPET_DOMAIN="play.example"`, "install", "--dry-run", "--domain", "play.example")
 	m.run(2, "must be set together", "install", "--dry-run", "--tls-cert", "mygame")
 	m.run(0, "the licences", "licenses")
-	m.run(0, "roll out this executable", "--help")
+	m.run(0, "deploy a build while people play", "--help")
 	m.run(0, "--max-rooms", "roomd", "--help")
 	m.run(2, `use "./mygame serve"`)
 }
 
 // The previous build has no place for what the current one has added.
-func TestUndoListsLossesAndContinues(t *testing.T) {
+func TestACopyBringsBackWhatARollbackLoses(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t, variant{Version: "v1", Forgets: true})
 	m.serve("--hosts", "1")
 	m.upload("mygame", variant{Version: "v2"})
-	m.run(0, "build v2 is running", "reload", "--watch-for", "1ms")
+	m.run(0, "build v2 is running", "rollout", "--watch-for", "1ms")
 	ann := m.join(client.NewGuest, 0)
 	ann.play("v2", "")
 	ann.save()
 	m.run(1, "no room has such a copy", "data", "restore", "count", "--from", "kept", "--yes")
-	m.run(0, "1 would lose data", "reload", "--undo", "--watch-for", "1ms")
+	m.run(1, "--undo --accept lost:count", "rollout", "--undo")
+	m.run(0, "1 would lose data", "rollout", "--undo", "--accept", "lost:count")
 
 	m.upload("mygame", variant{Version: "v3"})
-	m.run(0, "build v3 is running", "reload", "--watch-for", "1ms")
+	m.run(0, "build v3 is running", "rollout", "--watch-for", "1ms")
 	m.run(0, "1 room changed", "data", "restore", "count", "--from", "kept", "--yes")
 	ann.play("v3", "")
 }

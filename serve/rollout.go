@@ -30,7 +30,7 @@ func (srv *server) reload(ctx context.Context, r reloadRequest, executable io.Re
 	if err != nil {
 		return srv.unchanged(err)
 	}
-	if err := rollout.Run(ctx, hosts, r.policy(), rollout.Report(out)); err != nil {
+	if err := rollout.Run(ctx, hosts, r.policy(), rollout.Report(out)); err != nil || r.DryRun {
 		return err
 	}
 	if srv.builds.leadsBack(next.id) {

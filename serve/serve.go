@@ -40,6 +40,7 @@ func Main(game Game) {
 		args = append([]string{"gatewayd"}, args...)
 	}
 	leaveArchiveToServe013(args)
+	args = unitsRollout(args)
 	streams := cli.Streams{In: os.Stdin, Out: resultStream(), Err: os.Stderr}
 	switch {
 	case len(args) == 0:
@@ -53,7 +54,7 @@ func Main(game Game) {
 		os.Exit(streams.Status(checkCommand, runCheckCommand(args[1:])))
 	case args[0] == unpackCommand:
 		os.Exit(streams.Status(unpackCommand, a.unpack(args[1:], os.Stdout)))
-	case a.program.Handles(args), slices.Contains([]string{"-h", "--help", "--version"}, args[0]):
+	case a.program.Handles(args), args[0] == "reload", slices.Contains([]string{"-h", "--help", "--version"}, args[0]):
 		os.Exit(a.program.Run(context.Background(), args, streams))
 	}
 	outliveLogReader()

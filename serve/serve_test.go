@@ -34,7 +34,7 @@ func TestLifeOfAServer(t *testing.T) {
 	m.get("", "page v1")
 	m.run(1, "is in use by ./mygame serve (pid ", "serve", "--listen", freeAddr(t))
 	m.run(1, m.listen+" is in use", "serve", "--listen", m.listen, "--data", t.TempDir())
-	m.run(1, "./mygame reload", "rollout")
+	m.run(2, `did you mean "rollout"?`, "reload")
 	m.run(0, "", "ban", "cheater")
 	checkPrivate(m)
 
@@ -46,7 +46,7 @@ func TestLifeOfAServer(t *testing.T) {
 	m.hostsRun(2, "v1")
 	m.get("", "page v1")
 
-	m.run(0, "build v2 is running", "reload", "--watch-for", "1ms", "--tolerate", "100")
+	m.run(0, "build v2 is running", "rollout", "--watch-for", "1ms", "--tolerate", "100")
 	ann.play("v2", "")
 	m.get("", "page v2")
 	m.get("route", "route v2 200")

@@ -24,7 +24,7 @@ import (
 
 func (a *app) runServe(ctx context.Context, args []string, std cli.Streams) int {
 	s, err := newSettings("serve", "Runs the game on this machine: a gateway, which serves the page and gets its certificate, and "+
-		"room hosts. Restarts them if they crash or hang. SIGHUP rolls out the executable that is now at this path, like limpet reload. "+
+		"room hosts. Restarts them if they crash or hang. SIGHUP rolls out the executable that is now at this path, like limpet rollout. "+
 		"If this is another build than the last, it is rehearsed first, and the last one keeps running if stored rooms would break or lose data. "+
 		"The variables LIMPET_CLUSTER_KEY and LIMPET_OPS_TOKENS can hold the cluster secret, and tokens as ROLE TOKEN NAME, separated by commas.")
 	if err == nil {

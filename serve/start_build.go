@@ -109,7 +109,11 @@ func (st starter) deploy(ctx context.Context, own build) (current build, notDepl
 	installed := bs.linked(installedLink)
 	outdated := installed == own.id
 	rollsBack := bs.leadsBack(own.id) && installed != "" && !outdated
-	accepted := st.settings.acceptBuild == own.id || bs.linked(acceptedLink) == own.id
+	acceptID := own.id
+	if bs.leadsBack(own.id) {
+		acceptID = rehearsal.RollbackID(own.id, lastID)
+	}
+	accepted := st.settings.acceptBuild == acceptID || bs.linked(acceptedLink) == own.id
 	check := rollout.Rehearsal{Programs: programs{st.settings, bs.dir}, To: own.ref(), RollsBack: rollsBack}
 	last, kept := st.lastBuild(ctx, own)
 	if kept {
@@ -130,17 +134,17 @@ func (st starter) deploy(ctx context.Context, own build) (current build, notDepl
 		return own, "", errors.Join(bs.reject(lastID), st.publish(own, own))
 	case err == nil && outdated && kept:
 		if !accepted {
-			notDeployed = fmt.Sprintf("build %s is back, because the executable was not replaced after the reload of build %s; "+
-				"reload the build that you want", own.Version, last.Version)
+			notDeployed = fmt.Sprintf("build %s is back, because the executable was not replaced after the rollout of build %s; "+
+				"roll out the build that you want", own.Version, last.Version)
 		}
 		return own, notDeployed, errors.Join(bs.link(displacedLink, last.id), st.publish(own, own))
 	case err == nil:
 		return own, "", st.publish(own, own)
 	case !kept:
-		return own, "", fmt.Errorf("%w\nthe previous build is not here to take its place; %s", err, acceptAdvice(own.id))
+		return own, "", fmt.Errorf("%w\nthe previous build is not here to take its place; %s", err, acceptAdvice(acceptID))
 	}
 	st.log.Error().Err(err).Msg("the rehearsal has failed")
-	notDeployed = fmt.Sprintf("build %s keeps running, because %s; %s", last.Version, rehearsal.Summarize(err), acceptAdvice(own.id))
+	notDeployed = fmt.Sprintf("build %s keeps running, because %s; %s", last.Version, rehearsal.Summarize(err), acceptAdvice(acceptID))
 	return last, notDeployed, st.publish(last, own)
 }
 
@@ -157,7 +161,7 @@ func (st starter) whyReplaced(own build) string {
 	if err != nil || !st.builds.isBarred(own.identify(program)) {
 		return ""
 	}
-	return fmt.Sprintf("build %s keeps running, because %s was rolled back; to deploy it again, run that file's reload command", own.Version, program)
+	return fmt.Sprintf("build %s keeps running, because %s was rolled back; to deploy it again, run that file's rollout command", own.Version, program)
 }
 
 func (st starter) rehearse(ctx context.Context, r rollout.Rehearsal) error {

@@ -35,7 +35,7 @@ func TestStopWithoutALog(t *testing.T) {
 			go func() { defer close(exited); _ = server.Wait() }()
 			go func() { defer close(read); _, _ = io.Copy(io.Discard, reader) }()
 			t.Cleanup(func() { _ = server.Process.Kill(); <-exited })
-			wait.For(t, "the server has started", func() error { return m.command("reload").Run() })
+			wait.For(t, "the server has started", func() error { return m.command("rollout").Run() })
 			ann := m.join(client.NewGuest, 0)
 			ann.play("v1", "")
 			must(t, reader.Close())

@@ -28,7 +28,7 @@ func (srv *server) undo(ctx context.Context, r reloadRequest, out lines) error {
 	if err != nil {
 		return srv.unchanged(err)
 	}
-	if err := rollout.Undo(ctx, hosts, r.policy(), rollout.Report(out)); err != nil {
+	if err := rollout.Undo(ctx, hosts, r.policy(), rollout.Report(out)); err != nil || r.DryRun {
 		return err
 	}
 	srv.reportRunning(out)

@@ -233,7 +233,7 @@ func (v service) unitText() string {
 	}
 	return v.unitWith("", v.copyCommands("ExecStartPre")+"ExecStart="+start+"\n"+v.copyCommands("ExecReload")+
 		"# The running build sends the new one, which may be unable to run.\n"+
-		"ExecReload=env ./"+filepath.Join(currentLink, binDir, v.name)+" reload "+v.program()+"\n")
+		"ExecReload=env ./"+filepath.Join(currentLink, binDir, v.name)+" rollout "+v.program()+"\n")
 }
 
 // nodeUnitText returns the unit of a cluster's node. The gateway rereads its files when they change.
@@ -270,7 +270,7 @@ EnvironmentFile=-` + v.gameEnv() + `
 WorkingDirectory=` + data + `
 ` + commands + `Restart=always
 RestartSec=5s
-# A reload has this limit too, and it loads every stored room.
+# A rollout has this limit too, and it loads every stored room.
 TimeoutStartSec=infinity
 TimeoutStopSec=150s
 # The process stops its children in order, and replaces one that runs out of memory.

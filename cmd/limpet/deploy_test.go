@@ -238,6 +238,12 @@ func TestKubernetesManifestsFitThePrograms(t *testing.T) {
 		grace := time.Duration(dig(t, pod, "terminationGracePeriodSeconds").(int)) * time.Second
 		checkSettings(t, "kubernetes/"+file+".yaml", program, given, grace, before)
 		for _, probe := range []string{"startupProbe", "livenessProbe", "readinessProbe"} {
+			if probe == "startupProbe" && program != "gatewayd" {
+				if got := fmt.Sprint(dig(t, c, probe, "exec", "command")); got != "[/usr/local/bin/limpet ready http://127.0.0.1:7402]" {
+					t.Errorf("%s: %s runs %v", file, probe, got)
+				}
+				continue
+			}
 			want := "/healthz"
 			if probe == "readinessProbe" {
 				want = "/readyz"

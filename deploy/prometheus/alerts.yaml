@@ -126,12 +126,6 @@ groups:
         labels: { severity: page, situation: "the game is broken" }
         annotations:
           summary: "{{ with $labels.instance }}{{ . }}: {{ end }}The game's handlers are failing"
-      - alert: LimpetBehaviorChanged
-        expr: max without (severity) (limpet_problems{problem=~"behavior_changed",severity="critical"}) == 1
-        for: 30s
-        labels: { severity: page, situation: "the game is broken" }
-        annotations:
-          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}The new build behaves very differently from the previous one"
       - alert: LimpetRoomsBroken
         expr: max without (severity) (limpet_problems{problem=~"rooms_broken"}) == 1
         for: 30s
@@ -203,7 +197,7 @@ groups:
         for: 60s
         labels: { severity: ticket }
         annotations:
-          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}A new build takes no rooms, because stored rooms would break or lose data"
+          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}A build takes no rooms, because stored rooms would break or lose data"
       - alert: LimpetCallsFailed
         expr: max without (severity) (limpet_problems{problem=~"calls_failed"}) == 1
         for: 60s
@@ -229,7 +223,7 @@ groups:
         annotations:
           summary: "{{ with $labels.instance }}{{ . }}: {{ end }}The server's data will be lost with its container"
       - alert: LimpetDegrading
-        expr: max without (severity) (limpet_problems{problem=~"backups_too_large|backup_key_unsaved|goroutines_leak|code_slow|state_large|host_busy|room_hot|inputs_undecodable|store_rolled_back|state_growing|state_near_limit|state_over_limit|deletion_overdue|releases_apart|maintenance|other|alerts_fail"}) == 1 or max without (severity) (limpet_problems{problem=~"store_slow|memory_growing|handlers_fail|behavior_changed",severity="warning"}) == 1
+        expr: max without (severity) (limpet_problems{problem=~"backups_too_large|backup_key_unsaved|goroutines_leak|code_slow|state_large|host_busy|room_hot|inputs_undecodable|store_rolled_back|state_growing|state_near_limit|state_over_limit|deletion_overdue|releases_apart|maintenance|other|alerts_fail"}) == 1 or max without (severity) (limpet_problems{problem=~"store_slow|memory_growing|handlers_fail",severity="warning"}) == 1
         for: 60s
         labels: { severity: ticket }
         annotations:

@@ -244,10 +244,6 @@ func TestContextPrecedence(t *testing.T) {
 					t.Errorf("cluster %s got %q; want %q at %s", name, got, want, tt.cluster)
 				}
 			}
-			saved := tt.cluster == "current" || tt.cluster == "named"
-			if !slices.Contains(args, "--ops") && !slices.Contains(args, "--data") && SelectsContext(args) != saved {
-				t.Errorf("SelectsContext is %t", !saved)
-			}
 		})
 	}
 	t.Setenv("LIMPET_OPS", all["direct"].URL)

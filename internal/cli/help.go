@@ -65,7 +65,7 @@ func (p *Program) printOverview(w io.Writer) {
 var synonyms = map[string]string{
 	"init": "new", "create": "new", "status": "ps", "health": "ps", "logs": "history", "events": "history",
 	"broadcast": "notice", "migrate": "move", "archive": "set-aside", "unarchive": "put-back",
-	"upgrade": "rollout", "deploy": "rollout", "rotate": "keys",
+	"upgrade": "rollout", "deploy": "rollout", "reload": "rollout", "rotate": "keys",
 }
 
 // unknownCommand returns the message for a word that is not a command, with a suggestion if there is a likely one.

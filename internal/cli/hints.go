@@ -42,7 +42,7 @@ func (p *Program) rewordAs(program, text string) string {
 	if p.Name == "limpet" {
 		return text
 	}
-	return installation.Rewrite(text, func(command, _ string) string {
+	return installation.Rewrite(text, func(command string) string {
 		if command == "serve" || command == "dev" { // usually the name of the running server, which takes no sudo
 			return p.Name + " serve"
 		}

@@ -29,6 +29,7 @@ type opsFlags struct {
 	// Set by parse.
 	admin.Client
 	program *Program
+	isLocal bool // nothing selects another cluster than that of this machine
 }
 
 func (o *opsFlags) register(f *flags.Set) {
@@ -70,9 +71,11 @@ func (o *opsFlags) findNodes() error {
 		o.URLs = append(o.URLs, opsURL(addr))
 	}
 	if len(o.URLs) > 0 {
-		o.tokenFile = cmp.Or(o.tokenFile, o.servedTokenFile())
+		served := o.servedTokenFile()
+		o.tokenFile, o.isLocal = cmp.Or(o.tokenFile, served), served != ""
 		return nil
 	}
+	o.isLocal = true
 	local, err := o.program.local(o.data)
 	if err != nil {
 		return err

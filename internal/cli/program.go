@@ -29,6 +29,9 @@ type Program struct {
 	// Local finds the cluster that runs on this machine with the data directory given by --data, which may be empty.
 	// It returns the zero Local if there is none, and an error if the user must act, for example to get access.
 	Local func(data string) (Local, error)
+
+	// Rollout deploys to the server on this machine, and reports whether there is one. It is nil unless the program is a game.
+	Rollout func(RolloutOrder, Streams) (served bool, err error)
 }
 
 // Local tells commands how to reach a cluster on this machine without flags.

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/node/flags"
-	"github.com/limpet-games/limpet/internal/ops/canary"
 	"github.com/limpet-games/limpet/internal/ops/rollout"
 	"github.com/limpet-games/limpet/internal/sys/process"
 )
@@ -23,42 +22,26 @@ type rolloutFlags struct {
 }
 
 func (o *rolloutFlags) flags() *flags.Set {
-	f := flags.New("limpet rollout", "Performs a rolling upgrade to the installed binaries: restarts hosts, then gateways, in "+
-		"place. Halts, with status 1, if the new build fails, runs worse on a canary, or makes the cluster unhealthy.")
-	f.Operands("[NODE...]", 0, 1024)
+	f := flags.New("limpet rollout", "Deploys a build while people play. Under serve, that is this executable, or FILE. In a cluster, it is "+
+		"the one that is installed on the nodes: hosts, then gateways, restart in place. Exits with status 1 if the build would break "+
+		"stored rooms or lose data, or if it fails on a host; the previous build then keeps running.")
+	f.Operands("[FILE | NODE...]", 0, 1024)
 	o.register(f)
-	f.Bool(&o.DryRun, "dry-run", "print each node's new build and its changes")
+	f.Bool(&o.DryRun, "dry-run", "check the build, print its changes, and deploy nothing")
 	f.Bool(&o.Force, "force", "proceed even if rooms lose stored data, rollback is impossible or kinds are dropped (see restart --force)")
 	f.Bool(&o.confirm, "confirm", "finalize the last rollout: rooms are saved in the new state versions, which previous builds "+
 		"cannot read")
-	f.Bool(&o.undo, "undo", "return the nodes of the last rollout to their previous builds, and rebalance the rooms")
+	f.Bool(&o.undo, "undo", "return to the build from before the last rollout")
 	f.String(&o.command, "restart", "", "COMMAND", "shell command that restarts gateway {node}, whose players resume elsewhere; "+
 		"otherwise gateways that cannot restart in place are skipped")
 	f.Duration(&o.Within, "within", rollout.DefaultWithin, time.Second, time.Hour, "restart timeout per node")
 	f.Duration(&o.WatchFor, "watch-for", rollout.DefaultWatch, 0, time.Hour,
 		"time to monitor each node before continuing")
-	CanaryFlag(f, &o.Canary)
+	f.Duration(&o.Canary, "canary", rollout.DefaultCanary, 0, 24*time.Hour, "time to watch the first host for crashes, panics, errors "+
+		"and lag; 0 disables; follows --watch-for if only that is set")
 	AcceptFlag(f, &o.Accept)
 	f.Int(&o.Tolerate, "tolerate", 0, 0, 1_000_000, "rooms per host that may fail or lose state before halting")
 	return f
-}
-
-// CanaryFlag adds --canary to a command that has --watch-for. Call [CanaryTime] after parsing.
-func CanaryFlag(f *flags.Set, d *time.Duration) {
-	f.Duration(d, "canary", rollout.DefaultCanary, 0, 24*time.Hour, "time to compare a canary host with its past and with the others: tick "+
-		"lag, skipped ticks, errors, failures and memory; 0 disables; follows --watch-for if only that is set")
-}
-
-// CanaryTime returns the duration of the canary, given the values of --canary and --watch-for. Scripts that set only
-// --watch-for have chosen how long a host is monitored.
-func CanaryTime(f *flags.Set, d, watchFor time.Duration) (_ time.Duration, isDefault bool, _ error) {
-	switch {
-	case !f.IsSet("canary") && f.IsSet("watch-for"):
-		return watchFor, false, nil
-	case d > 0 && d < canary.MinDuration:
-		return 0, false, fmt.Errorf("--canary %s: want 0, or at least %s", d, canary.MinDuration)
-	}
-	return d, !f.IsSet("canary"), nil
 }
 
 func runRollout(ctx context.Context, args []string, std Streams) int {
@@ -76,26 +59,43 @@ func runRollout(ctx context.Context, args []string, std Streams) int {
 	if o.undo && (o.confirm || o.command != "") {
 		return f.Bad(errors.New("--undo cannot be combined with --confirm or --restart"))
 	}
-	if !o.DryRun && !o.confirm {
-		advice := "limpet rollout: interrupted; nodes may run different builds\nto continue, repeat the command"
-		if !o.undo {
-			advice += "; if a node has the new build (see limpet ps), limpet rollout --undo rolls it back"
-		}
-		defer adviseOnInterrupt(std.Err, std.program.reword(advice))()
+	noteEnv(f, "undo", o.undo, "the last rollout is undone")
+	if !f.IsSet("canary") && f.IsSet("watch-for") {
+		o.Canary = o.WatchFor
 	}
-	command := append([]string{"limpet", "rollout"}, args...)
-	if o.undo {
-		noteEnv(f, "undo", true, "the last rollout is undone")
-		return std.Status("rollout", AdviseAccept(rollout.Undo(ctx, o.cluster(f.Args()), o.Policy, printLines(std.Advice())), command...))
-	}
-	var err error
-	if o.Canary, o.ShortWhenQuiet, err = CanaryTime(f, o.Canary, o.WatchFor); err != nil {
-		return f.Bad(err)
-	}
+	o.ShortWhenQuiet = !f.IsSet("canary") && !f.IsSet("watch-for")
 	if o.confirm {
 		return std.Status("rollout", rollout.Confirm(ctx, o.cluster(f.Args()), printLines(std.Advice())))
 	}
-	return std.Status("rollout", AdviseAccept(rollout.Run(ctx, o.cluster(f.Args()), o.Policy, printLines(std.Advice())), command...))
+	if o.isLocal && o.program.Rollout != nil {
+		order := RolloutOrder{Policy: o.Policy, Undo: o.undo, Data: o.data, Operands: f.Args(), Args: args}
+		if served, err := o.program.Rollout(order, std); served {
+			return std.Status("rollout", err)
+		}
+	}
+	return std.Status("rollout", AdviseAccept(o.runInCluster(ctx, f.Args(), std), append([]string{"limpet", "rollout"}, args...)...))
+}
+
+// RolloutOrder is a rollout command for the server on this machine.
+type RolloutOrder struct {
+	rollout.Policy
+	Undo     bool
+	Data     string
+	Operands []string
+	Args     []string // as they were typed
+}
+
+func (o *rolloutFlags) runInCluster(ctx context.Context, nodes []string, std Streams) error {
+	run, advice := rollout.Run, "limpet rollout: interrupted; nodes may run different builds\nto continue, repeat the command"
+	if o.undo {
+		run = rollout.Undo
+	} else {
+		advice += "; if a node has the new build (see limpet ps), limpet rollout --undo rolls it back"
+	}
+	if !o.DryRun {
+		defer adviseOnInterrupt(std.Err, std.program.reword(advice))()
+	}
+	return run(ctx, o.cluster(nodes), o.Policy, printLines(std.Advice()))
 }
 
 func (o *rolloutFlags) cluster(nodes []string) *rollout.Cluster {

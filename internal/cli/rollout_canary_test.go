@@ -1,18 +1,14 @@
 package cli
 
 import (
-	"math/rand/v2"
-	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/ops/health"
 	"github.com/limpet-games/limpet/internal/ops/rollout"
 )
-
-func slowTick(_ time.Duration, s *second) { s.skipped, s.lag = 0.75, time.Second }
 
 // withBuild makes the hosts behave in some way while they run build v2, and installs that.
 func (c *modelCluster) withBuild(behave func(age time.Duration, s *second)) {
@@ -24,159 +20,164 @@ func (c *modelCluster) withBuild(behave func(age time.Duration, s *second)) {
 	}
 }
 
-func TestCanaryHaltsBadBuildsWithinAMinute(t *testing.T) {
-	for name, bad := range map[string]struct {
-		from   time.Duration // the first symptom
-		behave func(age time.Duration, s *second)
-		says   string
-	}{
-		"slow tick": {0, slowTick, "build v2 is worse than build v1: rooms of kind reef skip 75% of their ticks (before: 0%; other hosts: 0%)"},
-		"panic":     {time.Minute, func(_ time.Duration, s *second) { s.panics = 1 }, "build v2 is failing"},
-		"loss":      {time.Minute, func(_ time.Duration, s *second) { s.lost = 1 }, "build v2 has no place for stored data"},
-		"crash":     {time.Minute, func(_ time.Duration, s *second) { s.crash = true }, "host-1 has crashed"},
-		"lag":       {time.Minute, func(_ time.Duration, s *second) { s.lag = 80 * time.Millisecond }, "rooms of kind reef lag by "},
-		"takes all cores": {0, func(_ time.Duration, s *second) { s.skipped, s.cpu, s.waited, s.stalled = 0.4, 1.5, 1, 0.6 },
-			"skip 40% of their ticks"},
-		"slow on a noisy machine": {0, func(_ time.Duration, s *second) { s.skipped, s.waited, s.stalled = 0.75, 0.5, 0.15 }, "skip 75%"},
+// withProblem installs build v2, and gives the hosts a critical problem in kind reef while has reports so.
+func (c *modelCluster) withProblem(condition *health.Condition, has func(n *modelNode, age time.Duration) bool) {
+	c.install("v2", "g1")
+	c.diagnose = func(n *modelNode) []api.Problem {
+		if n.isGateway() || !has(n, time.Since(n.began)) {
+			return nil
+		}
+		p := condition.On(n.name, "reef/7")
+		p.Severity, p.Kinds = api.Critical, []string{"reef"}
+		if n.build != "v1" {
+			p.After = &api.NewBuild{Build: n.build}
+		}
+		return []api.Problem{p}
+	}
+}
+
+func ofNewBuild(n *modelNode, age time.Duration) bool { return n.build == "v2" && age > 20*time.Second }
+
+// wantRefused checks that no host would start the installed build.
+func (c *modelCluster) wantRefused() {
+	c.t.Helper()
+	for _, n := range c.nodes {
+		if !n.isGateway() && !n.refused {
+			c.t.Errorf("%s would start with build %s", n.name, n.installed)
+		}
+	}
+}
+
+func TestBadBuildsAreRolledBack(t *testing.T) {
+	const from = time.Minute // the first symptom
+	failing := func(fail func(*second)) func(*modelCluster) {
+		return func(c *modelCluster) {
+			c.withBuild(func(age time.Duration, s *second) {
+				if age >= from {
+					fail(s)
+				}
+			})
+		}
+	}
+	with := func(condition *health.Condition) func(*modelCluster) {
+		return func(c *modelCluster) {
+			c.withProblem(condition, func(n *modelNode, age time.Duration) bool { return n.build == "v2" && age >= from })
+		}
+	}
+	for says, prepare := range map[string]func(*modelCluster){
+		"build v2 is failing":                   failing(func(s *second) { s.panics = 1 }),
+		"build v2 has no place for stored data": failing(func(s *second) { s.lost = 1 }),
+		"host-1 has crashed":                    failing(func(s *second) { s.crash = true }),
+		"reef/7 [errors:reef]":                  with(health.HandlersFail),
+		"reef/7 [undecodable:reef]":             with(health.InputsUndecodable),
+		"too slow: reef/7 [slow:reef]":          with(health.CodeSlow),
 	} {
-		t.Run(name, func(t *testing.T) {
+		t.Run(says, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := newModelCluster(t)
-				c.withBuild(func(age time.Duration, s *second) {
-					if age >= bad.from {
-						bad.behave(age, s)
-					}
-				})
-				took := c.rollout("", 1, "v2 v1 v1 g1", "halted at host-1, after 0 of 3", bad.says, "to roll back, run limpet rollout --undo")
-				if took > bad.from+time.Minute {
-					t.Errorf("halted after %s", took)
+				prepare(c)
+				took := c.rollout("", 1, "v1 v1 v1 g1", "halted at host-1, after 0 of 3", says, "rolled back: host-1\n")
+				if c.wantRefused(); took > from+15*time.Second {
+					t.Errorf("rolled back after %s", took)
 				}
-				c.rollout("--undo", 0, "v1 v1 v1 g1", "rolled back: host-1\n")
+				c.rollout("--undo", 0, "v1 v1 v1 g1", "nothing to undo")
 			})
 		})
 	}
 }
 
-// One costly room does not lag, so it halts nothing. The health checks name it.
-func TestRolloutNamesAHotRoom(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newModelCluster(t)
-		c.withBuild(func(_ time.Duration, s *second) { s.cpu += 0.3 })
-		c.problems = []api.Problem{{Title: "Rooms are costly", Detail: "reef/7", Nodes: []string{"host-2"}, After: &api.NewBuild{Build: "v2"}}}
-		c.rollout("", 0, "v2 v2 v2 g1", "warning: Rooms are costly: reef/7")
-	})
+func TestProblemsThatAreNotTheBuildsHaltNothing(t *testing.T) {
+	began := func(n *modelNode, age time.Duration) bool { return n.build == "v2" || age > time.Hour+time.Second }
+	for name, c := range map[string]struct {
+		condition *health.Condition
+		has       func(*modelNode, time.Duration) bool
+	}{
+		"a game that always lags":  {health.CodeSlow, func(*modelNode, time.Duration) bool { return true }},
+		"a service goes down":      {health.HandlersFail, began},
+		"the machine is busy":      {health.HostBusy, ofNewBuild},
+		"memory grows, as a cache": {health.MemoryGrowing, ofNewBuild},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				m := newModelCluster(t)
+				m.withProblem(c.condition, c.has)
+				m.rollout("", 0, "v2 v2 v2 g1", "warning: "+c.condition.Title, "health: All is well\nrolled out")
+				for _, n := range m.nodes {
+					if n.change != nil && n.change.OnTrial {
+						t.Errorf("%s is still on trial", n.name)
+					}
+				}
+			})
+		})
+	}
 }
 
-func TestCanaryPassesHealthyBuilds(t *testing.T) {
-	const passes = "host-1 shows no regression in rooms of kind reef"
-	for name, good := range map[string]struct {
-		behave func(n *modelNode, age time.Duration, s *second)
-		says   string
-	}{
-		"a game that always lags": {func(_ *modelNode, _ time.Duration, s *second) {
-			s.skipped, s.lag = 0.1+0.1*rand.Float64(), 100*time.Millisecond+rand.N(100*time.Millisecond)
-		}, passes},
-		"a game that always panics": {func(_ *modelNode, age time.Duration, s *second) {
+func TestAGameThatAlwaysPanicsPasses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newModelCluster(t)
+		c.install("v2", "g2")
+		c.behave = func(_ *modelNode, age time.Duration, s *second) {
 			if age%(20*time.Second) == 19*time.Second {
 				s.panics = 1
 			}
-		}, passes},
-		"all hosts lag and grow from now on": {func(n *modelNode, age time.Duration, s *second) {
-			if n.build == "v2" || age > time.Hour+10*time.Second {
-				s.skipped, s.leaked = 0.3, 2
-			}
-		}, passes},
-		"a hiccup every 30 s": {func(n *modelNode, age time.Duration, s *second) {
-			if n.build == "v2" && age%(30*time.Second) == 0 {
-				s.skipped = 0.9
-			}
-		}, passes},
-		"players arrive": {func(n *modelNode, _ time.Duration, s *second) {
-			if n.build == "v2" {
-				n.rooms, s.leaked = n.rooms+1, 3
-			}
-		}, passes},
-		"the canary's machine stalls": {func(n *modelNode, _ time.Duration, s *second) {
-			if n.build == "v2" && n.name == "host-1" {
-				s.skipped, s.lag, s.stalled = 0.3, 90*time.Millisecond, 0.4
-			}
-		}, "no verdict on host-1: its rooms lagged, but its machine was short of CPU\nhost-2 restarted"},
-		"a neighbour takes the canary's cores": {func(n *modelNode, _ time.Duration, s *second) {
-			if s.cpu = 0.6; n.build == "v2" && n.name == "host-1" {
-				s.skipped, s.cpu, s.waited = 0.25, 0.5, 0.5
-			}
-		}, "host-2 shows no regression"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				c := newModelCluster(t)
-				c.install("v2", "g2")
-				c.behave = good.behave
-				c.rollout("--watch-for 0s --canary 90s", 0, "v2 v2 v2 g2", good.says)
-			})
-		})
-	}
+		}
+		c.rollout("", 0, "v2 v2 v2 g2")
+	})
 }
 
-func TestCanaryIsAHostWithRooms(t *testing.T) {
+func TestCanaryHasTheFullestRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newModelCluster(t)
-		c.withBuild(slowTick)
+		c.withProblem(health.CodeSlow, ofNewBuild)
 		c.nodes[0].rooms = 0
-		c.rollout("", 1, "v1 v2 v1 g1", "host-2 is the canary: comparing it with its own past and with host-3")
-		c.rollout("host-1", 0, "v2 v2 v1 g1", "no upgraded host had rooms to compare")
-		c.rollout("", 1, "v2 v2 v1 g1", "halted at host-2", "(before: 0%; other hosts: 0%)")
-
-		c.install("v3", "g1")
+		c.rollout("", 1, "v1 v1 v1 g1", "host-2 is the canary")
+		c.nodes[2].fullest = 30
+		c.rollout("", 1, "v1 v1 v1 g1", "halted at host-3, after 0 of 3")
 		c.nodes[1].rooms, c.nodes[2].rooms = 0, 0
-		if took := c.rollout("", 0, "v3 v3 v3 g1", "no rooms are running"); took > 4*rollout.DefaultWatch+time.Second {
+		if took := c.rollout("", 0, "v2 v2 v2 g1", "no rooms are running"); took > 4*rollout.DefaultWatch+time.Second {
 			t.Errorf("an empty cluster took %s", took)
 		}
 	})
 }
 
-// The build on which a rollout has halted is no reference for the next one, and no build to go back to.
-func TestCanaryAfterAHalt(t *testing.T) {
-	for others, hosts := range map[string]int{"": 1, " v1 v1": 3} {
-		synctest.Test(t, func(t *testing.T) {
-			c := newModelCluster(t)
-			c.nodes = slices.Delete(c.nodes, hosts, 3)
-			c.behave = func(n *modelNode, _ time.Duration, s *second) {
-				if n.build == "v2" || n.build == "v3" {
-					s.skipped = 0.15 // too little to fail without a reference
-				}
-			}
-			for _, build := range []string{"v2", "v2", "v3"} {
-				c.install(build, "g1")
-				c.rollout("", 1, build+others+" g1", "build "+build+" is worse than build v1", "(before: 0%", "rollout --undo")
-			}
-			c.rollout("--undo", 0, "v1"+others+" g1")
-
-			all := strings.Repeat("v3 ", hosts) + "g1"
-			c.rollout("", 1, "v3"+others+" g1")
-			c.rollout("--canary 0", 0, all)
-			if took := c.rollout("", 0, all); took > 21*time.Second {
-				t.Errorf("an accepted build was on trial for %s", took)
-			}
-		})
-	}
-}
-
-// The rooms of an isolated kind leave a host that restarts.
-func TestCanaryGetsItsRoomsLater(t *testing.T) {
+func TestHostsAfterTheCanaryAreJudged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newModelCluster(t)
-		c.install("v2", "g1")
-		c.behave = func(n *modelNode, age time.Duration, s *second) {
-			if n.build != "v2" {
-				return
-			}
-			if n.rooms = 0; n.name == "host-1" && c.nodes[1].build == "v2" {
-				n.rooms = 6
-				slowTick(age, s)
-			}
-		}
-		c.rollout("", 1, "v2 v2 v1 g1", "halted at host-1", "skip 75%")
+		c.withProblem(health.HandlersFail, func(n *modelNode, age time.Duration) bool { return n.name == "host-3" && ofNewBuild(n, age) })
+		c.rollout("", 1, "v1 v1 v1 g1", "halted at host-3, after 3 of 3", "rolled back: host-1, host-2, host-3")
+	})
+}
+
+func TestCanaryFailsAfterItsTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newModelCluster(t)
+		c.withBuild(func(age time.Duration, s *second) { s.crash = age > 12*time.Second })
+		c.rollout("--canary 10s", 1, "v1 v1 v1 g1", "host-2 restarted, build v2", "halted at host-1", "has crashed")
+	})
+}
+
+func TestAHaltLeavesEarlierRolloutsAlone(t *testing.T) {
+	afterRollout(t, func(c *modelCluster) {
+		c.behave = func(n *modelNode, age time.Duration, s *second) { s.crash = n.restarts > 1 && age == time.Second }
+		c.rollout("", 1, "v2 v2 v2 g2", "has crashed")
+	})
+}
+
+func TestAHaltTakesBackTheWholeBuild(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newModelCluster(t)
+		c.withProblem(health.CodeSlow, func(n *modelNode, age time.Duration) bool { return n.name != "host-2" && ofNewBuild(n, age) })
+		c.rollout("host-2", 0, "v1 v2 v1 g1")
+		c.rollout("", 1, "v1 v1 v1 g1", "rolled back: host-1, host-2")
+	})
+}
+
+func TestAHaltKeepsABuildWhoseStateThePreviousCannotRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newModelCluster(t)
+		c.withProblem(health.CodeSlow, ofNewBuild)
+		c.plan.Older = true
+		c.rollout("", 1, "v2 v1 v1 g1", "roll out a build with a fix")
 	})
 }
 
@@ -190,79 +191,39 @@ func TestCanaryKeepsThePaceOfScripts(t *testing.T) {
 	for args, want := range map[string]time.Duration{"--watch-for 200ms": 2 * time.Second, "--canary 0": 21 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newModelCluster(t)
-			c.withBuild(slowTick)
+			c.withProblem(health.CodeSlow, ofNewBuild)
 			if took := c.rollout(args, 0, "v2 v2 v2 g1"); took > want {
 				t.Errorf("%s took %s", args, took)
 			}
 			if took := c.rollout("", 0, "v2 v2 v2 g1"); took > 21*time.Second {
 				t.Errorf("the same build took %s", took)
 			}
-			c.rollout("--canary 1s", 2, "v2 v2 v2 g1", "want 0, or at least 3s")
 		})
 	}
 }
 
-func TestCanaryFailsAfterItsTrial(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newModelCluster(t)
-		c.withBuild(func(age time.Duration, s *second) {
-			if age > 16*time.Second {
-				s.panics = 1
-			}
-		})
-		c.rollout("--canary 10s", 1, "v2 v2 v1 g1", "no regression", "halted at host-1", "is failing")
-	})
-}
-
-func TestCanaryCrashesDuringTheNextTrial(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newModelCluster(t)
-		c.nodes[1].kind = "duel"
-		c.withBuild(func(age time.Duration, s *second) { s.crash = age > 110*time.Second })
-		began := time.Now()
-		c.rollout("--canary 90s", 1, "v2 v2 v1 g1", "host-2 is the canary", "halted at host-1", "host-1 has crashed")
-		if took := time.Since(began); took > 130*time.Second {
-			t.Errorf("the rollout halted after %s", took)
-		}
-	})
-}
-
-// An interrupted rollout leaves what one without a canary does.
-func TestCanaryOfAnUnfinishedRollout(t *testing.T) {
-	for next, want := range map[string]string{"v2": "v1 v2 v1 g1", "v3": "v3 v3 v3 g1"} {
+func TestLostDataHaltsUnlessAccepted(t *testing.T) {
+	for _, consent := range []string{"--force", "--accept lost:reef"} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newModelCluster(t)
-			c.withBuild(func(_ time.Duration, s *second) { s.skipped = 0.15 })
-			c.rollout("--canary 0 host-2", 0, "v1 v2 v1 g1")
-			c.install(next, "g1")
-			c.rollout("", map[string]int{"v2": 1}[next], want, "host-2 is the canary", "with host-1, host-3")
-			c.rollout("--undo", 0, "v1 v1 v1 g1")
+			c.withBuild(func(_ time.Duration, s *second) { s.lost = 1 })
+			c.rollout("--canary 0", 1, "v1 v1 v1 g1", "no place for stored data")
+			c.rollout("--canary 0 "+consent, 0, "v2 v2 v2 g1")
 		})
 	}
 }
 
-func TestLostDataHaltsUnlessForced(t *testing.T) {
+func TestFewPlayersShortenTheCanary(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newModelCluster(t)
-		c.withBuild(func(_ time.Duration, s *second) { s.lost = 1 })
-		c.rollout("--canary 0", 1, "v2 v1 v1 g1", "no place for stored data")
-		c.rollout("--canary 0", 1, "v2 v1 v1 g1", "no place for stored data")
-		c.rollout("--canary 0 --force", 0, "v2 v2 v2 g1")
-	})
-}
-
-func TestFewPlayersShortenTheTrials(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newModelCluster(t)
-		c.nodes = slices.Delete(c.nodes, 2, 3)
-		c.players, c.nodes[1].kind = 1, "profile"
+		c.players = 1
 		c.withBuild(func(age time.Duration, s *second) { s.crash = age > 80*time.Second })
-		c.rollout("", 1, "v2 v2 g1", "host-1 has crashed") // after both trials
+		c.rollout("", 1, "v1 v1 v1 g1", "canary for 30s", "host-1 has crashed") // after the other hosts have restarted
 		c.install("v3", "g1")
-		if took := c.rollout("", 0, "v3 v3 g1", "host-2 shows no regression"); took > 100*time.Second {
+		if took := c.rollout("", 0, "v3 v3 v3 g1"); took > 100*time.Second {
 			t.Errorf("the default rollout took %s", took)
 		}
 		c.install("v4", "g1")
-		c.rollout("--canary 90s", 0, "v4 v4 g1", "for 1m30s")
+		c.rollout("--canary 90s", 0, "v4 v4 v4 g1", "for 1m30s")
 	})
 }

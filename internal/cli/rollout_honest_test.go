@@ -2,7 +2,6 @@ package cli
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -44,7 +43,7 @@ func TestPanicsOfFewPlayersHaltNoRollout(t *testing.T) {
 					}
 				}
 				if c.halts {
-					m.rollout("", 1, "v2 v1 v1 g1", "is failing")
+					m.rollout("", 1, "v1 v1 v1 g1", "is failing")
 				} else {
 					m.rollout("", 0, "v2 v2 v2 g1")
 				}
@@ -53,65 +52,16 @@ func TestPanicsOfFewPlayersHaltNoRollout(t *testing.T) {
 	}
 }
 
-func TestHonestGamesPassTheCanary(t *testing.T) {
-	// burst is an event that the game has in a tenth of the occasions, and in nearly all while the new build is on trial.
-	burst := func(e api.EventType, others int64) func(bool, time.Duration, *second) {
-		return func(isNew bool, _ time.Duration, s *second) {
-			if isNew {
-				s.count(e, "", 60, 0, others)
-			} else {
-				s.count(e, "", 1, 0, 9)
-			}
-		}
-	}
-	for name, behave := range map[string]func(isNew bool, age time.Duration, s *second){
-		"players hold a key for an illegal move": burst(api.Refused, 3),
-		"a round of matches ends":                burst(api.Closed, 0),
-		"its losers are kicked":                  burst(api.Kicked, 0),
-		"an hourly panic in a timer comes at once": func(_ bool, age time.Duration, s *second) {
-			if age == time.Second {
-				s.panics = 1
-			}
-		},
-		"pages send a removed field, and lack a new one": func(isNew bool, _ time.Duration, s *second) {
-			if isNew {
-				s.count(api.Misfit, "input Step", 4, 0, 0)
-			} else {
-				s.count(api.Misfit, "input Step", 0, 0, 4)
-			}
-		},
-		"at a higher tick rate, the machine's stalls cost ticks": func(isNew bool, _ time.Duration, s *second) {
-			if s.stalled = 0.1; isNew {
-				s.skipped, s.cpu = 0.08, 6*s.cpu
-			}
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				m := newModelCluster(t)
-				m.install("v2", "g1")
-				m.behave = func(n *modelNode, age time.Duration, s *second) {
-					if !n.isGateway() {
-						behave(n.build == "v2", age, s)
-					}
-				}
-				m.rollout("", 0, "v2 v2 v2 g1")
-			})
-		})
-	}
-}
-
-func TestASmallKindHardlyProlongsARollout(t *testing.T) {
+func TestAnHourlyPanicMayComeAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newModelCluster(t)
-		m.nodes = slices.Delete(m.nodes, 2, 3)
 		m.install("v2", "g1")
-		usual := m.rollout("", 0, "v2 v2 g1")
-		m.nodes[1].kind, m.nodes[1].rooms = "mailbox", 1
-		m.install("v3", "g1")
-		if took := m.rollout("", 0, "v3 v3 g1", "host-2 shows no regression"); took > usual+15*time.Second {
-			t.Errorf("the rollout took %s, and %s without that kind", took, usual)
+		m.behave = func(n *modelNode, age time.Duration, s *second) {
+			if age == time.Second && !n.isGateway() {
+				s.panics = 1
+			}
 		}
+		m.rollout("", 0, "v2 v2 v2 g1")
 	})
 }
 
@@ -157,7 +107,7 @@ func TestOnlyTypesInUseAreProtected(t *testing.T) {
 				if _, _, text := say("rollout", "--ops", m.url); strings.Count(text, c.refusal) != 1 || strings.Contains(text, "--accept") {
 					t.Errorf("want %q once, and no advice to accept it:\n%s", c.refusal, text)
 				}
-				m.rollout("--accept undecodable:reef/request", 0, "v2 v2 v2 g1")
+				m.rollout("--accept undecodable:reef", 0, "v2 v2 v2 g1")
 				m.rollout("--undo", 0, "v1 v1 v1 g1")
 			})
 		})
@@ -173,6 +123,6 @@ func TestOldPanicsDoNotExcuseARoomThatStopsLoading(t *testing.T) {
 				n.failures.Loads = 1
 			}
 		}
-		m.rollout("", 1, "v2 v1 v1 g1", "1 rooms did not load")
+		m.rollout("", 1, "v1 v1 v1 g1", "1 rooms did not load")
 	})
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"math/rand/v2"
 	"net/http"
 	"slices"
 	"strings"
@@ -17,15 +16,11 @@ import (
 	"github.com/limpet-games/limpet/internal/testkit/localnet"
 )
 
-// second is what happens in one second of a host, whose rooms tick 20 times in it.
+// second is what happens in one second of a host.
 type second struct {
-	skipped              float64 // the fraction of ticks
-	lag                  time.Duration
-	cpu, waited, stalled float64
-	leaked               float64 // MiB
-	panics, lost         int64
-	crash                bool
-	counts               []api.Count
+	panics, lost int64
+	crash        bool
+	counts       []api.Count
 }
 
 // modelNode is a node of a modelCluster.
@@ -34,6 +29,7 @@ type modelNode struct {
 	rooms                  int
 	kind                   string // or else reef
 	fullest                int
+	refused                bool // its installed build does not start
 	down                   bool
 	broken                 []api.BrokenReport
 
@@ -112,25 +108,15 @@ func (n *modelNode) start() {
 // advance brings a node's figures up to date.
 func (c *modelCluster) advance(n *modelNode) {
 	v := &n.vitals
-	if v.Kinds == nil {
-		v.Kinds, v.MemoryBytes = []api.KindVitals{{Kind: cmp.Or(n.kind, "reef")}}, 40<<20
-	}
-	k := &v.Kinds[0]
-	defer func() { k.Rooms, k.Members = n.rooms, 10*n.rooms }()
+	v.Kinds = []api.KindVitals{{Kind: cmp.Or(n.kind, "reef"), Rooms: n.rooms, Members: 10 * n.rooms}}
 	for ; v.Seconds+1 <= time.Since(n.began).Seconds(); v.Seconds++ {
-		s := second{lag: time.Millisecond + rand.N(3*time.Millisecond), cpu: 0.02}
+		var s second
 		c.behave(n, time.Duration(v.Seconds)*time.Second, &s)
 		if s.crash {
 			n.boot++
 			n.start()
 			return
 		}
-		due := int64(20 * n.rooms)
-		skipped := int64(s.skipped * float64(due))
-		k.Ticks, k.Skipped, k.Wakeups = k.Ticks+due-skipped, k.Skipped+skipped, k.Wakeups+due-skipped
-		k.LateSeconds += float64(due-skipped) * s.lag.Seconds()
-		v.CPUSeconds, v.WaitedSeconds, v.StalledSeconds = v.CPUSeconds+s.cpu, v.WaitedSeconds+s.waited, v.StalledSeconds+s.stalled
-		v.MemoryBytes += int64(s.leaked * (1 << 20))
 		n.failures.Panics += s.panics
 		n.failures.Lost += s.lost
 		if s.counts != nil {
@@ -156,12 +142,17 @@ func (c *modelCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		response = h
 	case "/v1/rebalance":
 		c.rebalanced, response = true, api.BalanceAnswer{}
-	case "/v1/halt":
-		var q api.HaltRequest
+	case "/v1/verdict":
+		var q api.VerdictRequest
 		if err := json.NewDecoder(r.Body).Decode(&q); err != nil {
 			c.t.Error(err)
 		}
-		c.node(q.Host).change.Halt, response = &q.Halt, struct{}{}
+		if n := c.node(q.Host); q.Passed {
+			n.change.OnTrial = false
+		} else if n.build != n.installed {
+			n.refused = true
+		}
+		response = struct{}{}
 	case "/v1/restart":
 		q := api.RestartRequest{Host: r.FormValue("host")}
 		if r.Method == http.MethodPost {
@@ -217,7 +208,7 @@ func (c *modelCluster) restart(n *modelNode, q api.RestartOrder, post bool) (s a
 	if post {
 		s.Next, s.Rejections = &api.Description{Build: next}, c.rejections
 	}
-	if post && n.build == "v1" {
+	if post && n.build == "v1" && !n.isGateway() {
 		s.Gone = c.gone
 	}
 	if !post || q.DryRun {
@@ -229,15 +220,13 @@ func (c *modelCluster) restart(n *modelNode, q api.RestartOrder, post bool) (s a
 	n.start()
 	switch {
 	case q.Undo:
-		n.change.Undone, n.change.Halt, n.failures.Loads = true, nil, c.loads
-	case next == n.build && q.Rollout != "":
-		n.change.Halt = nil
+		n.change.Undone, n.change.OnTrial, n.failures.Loads = true, false, c.loads
 	case next == n.build:
 	case q.KeepOlder:
-		n.change, n.changed = &api.BuildChange{From: n.change.From, To: next, Rollout: q.Rollout}, time.Now()
+		n.change, n.changed = &api.BuildChange{From: n.change.From, To: next, Rollout: q.Rollout, OnTrial: q.Trial}, time.Now()
 	default:
-		n.change, n.changed = &api.BuildChange{From: n.build, To: next, Rollout: q.Rollout}, time.Now()
+		n.change, n.changed = &api.BuildChange{From: n.build, To: next, Rollout: q.Rollout, OnTrial: q.Trial}, time.Now()
 	}
-	n.build, n.restarts = next, n.restarts+1
+	n.build, n.restarts, n.refused = next, n.restarts+1, q.Undo
 	return s
 }

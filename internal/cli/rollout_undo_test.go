@@ -54,7 +54,7 @@ func TestUndoCoversARolloutInSteps(t *testing.T) {
 	})
 }
 
-func TestUndoSkipsTheBuildOfAHaltedRollout(t *testing.T) {
+func TestUndoSkipsTheBuildOfAnUnfinishedRollout(t *testing.T) {
 	afterRollout(t, func(c *modelCluster) {
 		c.install("bad", "g2")
 		c.rollout(quickly+"host-1", 0, "bad v2 v2 g2")

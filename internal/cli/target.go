@@ -71,25 +71,6 @@ func (o *opsFlags) chooseContext(f *flags.Set, std Streams, store contextStore) 
 	return name, err
 }
 
-// SelectsContext reports whether an admin command would use a saved context. args must not contain --ops or --data.
-func SelectsContext(args []string) bool {
-	name := variable("context")
-	if variable("ops") != "" || variable("data") != "" {
-		name = localContext
-	}
-	for i, arg := range args {
-		if flag, value, joined := strings.Cut(arg, "="); flag == "--context" || flag == "-context" {
-			if name = value; !joined && i+1 < len(args) {
-				name = args[i+1]
-			}
-		}
-	}
-	if name == "" {
-		name, _ = userContexts().current() // the command itself reports the error
-	}
-	return name != localContext
-}
-
 // connect sets up the client: the nodes to call, the token and the CA.
 func (o *opsFlags) connect(f *flags.Set, std Streams) error {
 	store := userContexts()

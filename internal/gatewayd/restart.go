@@ -70,7 +70,7 @@ func (r *restarter) run(ctx context.Context) error {
 			return nil
 		case <-r.wiring.Restarts():
 			next, err := r.nextProgram(ctx, daemon.Target{})
-			r.restart(ctx, daemon.Target{Build: next.Build}, err)
+			r.restart(ctx, admin.TargetOf(api.RestartOrder{}, next.Build), err)
 		case t := <-r.commands:
 			time.Sleep(responseDelay)
 			r.restart(ctx, t, nil)
@@ -157,7 +157,7 @@ func (r *restarter) Restart(ctx context.Context, o api.RestartOrder) (api.Restar
 	if err != nil {
 		return s, err
 	}
-	target := admin.TargetOf(o)
+	target := admin.TargetOf(o, "")
 	next, err := r.nextProgram(ctx, target)
 	if err != nil {
 		return s, wire.Refuse(wire.CodeUnavailable, err.Error())

@@ -12,6 +12,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/ops/rehearsal"
 	"github.com/limpet-games/limpet/internal/state/loss"
+	"github.com/limpet-games/limpet/internal/sys/version"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/copies"
 	"github.com/limpet-games/limpet/rooms/internal/rehearser"
@@ -23,7 +24,7 @@ import (
 // rehearse loads every room of a store into this program, without claiming or writing anything.
 func rehearse(program string, args []string, out, errOut io.Writer, kinds map[string]rooms.Kind) int {
 	var s storeFlags
-	var asJSON, others bool
+	var asJSON, others, onlyChanged bool
 	f := flags.New(program,
 		"Loads every stored room into this program, read-only, and lists those that fail and the stored data that "+
 			"the program has no place for. Exits with status 1 if there are any. Also counts the rooms that a shorter KeepFor would delete. "+
@@ -33,6 +34,7 @@ func rehearse(program string, args []string, out, errOut io.Writer, kinds map[st
 	s.register(f)
 	f.Bool(&asJSON, "json", "print one JSON line per room")
 	f.Bool(&others, "other-kinds", "skip rooms of kinds that this program does not serve")
+	f.Bool(&onlyChanged, "only-changed", "if this build has run before, load only the rooms that have been in use since")
 	var forecast retention.Forecast
 	f.Duration(&forecast.Default, "keep-rooms", 0, 0, 10*365*24*time.Hour, "the hosts' retention for kinds without KeepFor; 0 is forever")
 	if status, ok := f.Parse(args); !ok {
@@ -53,6 +55,10 @@ func rehearse(program string, args []string, out, errOut io.Writer, kinds map[st
 	all, bad := 0, 0
 	var lost loss.Tally
 	loader := rehearser.Loader{Store: store, Kinds: kinds, Forecast: forecast, SkipsOthers: others}
+	if onlyChanged {
+		own := version.Identity{Name: version.Build(), Executable: version.Executable()}
+		loader.Past, _ = copies.PastOf(context.Background(), store, own, slices.Collect(maps.Keys(kinds))) // or else it loads all
+	}
 	err = loader.Each(context.Background(), func(r rehearsal.Room) error {
 		all++
 		expiries.Add(string(r.Room), r.Expiry)
@@ -121,7 +127,7 @@ func rehearseEmbedded(ctx context.Context, store snapshot.Store, out io.Writer, 
 	if err != nil {
 		return err
 	}
-	loader := rehearser.Loader{Store: store, Kinds: byName, SkipsOthers: true}
+	loader := rehearser.Loader{Store: store, Kinds: byName}
 	if loader.Forecast.Running, err = copies.Retention(ctx, store); err != nil {
 		return err
 	}

@@ -42,8 +42,8 @@ func (c *crowd) rollout(ctx context.Context, limpet string, args ...string) (str
 }
 
 // TestRolloutHaltsAtABadBuild rolls a good build out over all hosts and gateways, under
-// load; then one whose rooms fail, which stops at the first host; then goes
-// back. No input is lost on the way.
+// load; then one whose rooms fail, which stops at the first host, and goes
+// back by itself. No input is lost on the way.
 func TestRolloutHaltsAtABadBuild(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
@@ -67,13 +67,8 @@ func TestRolloutHaltsAtABadBuild(t *testing.T) {
 	}
 	out, err := rollout("--force")
 	t.Log(out)
-	if err == nil || !strings.Contains(out, "halted at") || !strings.Contains(out, "is failing") || strings.Count(out, " restarted, build") != 1 {
+	if err == nil || !strings.Contains(out, "halted at") || !strings.Contains(out, "is failing") || !strings.Contains(out, "rolled back: host-1\n") {
 		t.Fatalf("rollout of a bad build: %v\n%s", err, out)
-	}
-
-	install(t, good, roomd)
-	if out, err := rollout(); err != nil {
-		t.Fatalf("going back: %v\n%s", err, out)
 	}
 	c.finish(ctx, t)
 	if c.rec.drops != 0 {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -19,13 +18,13 @@ import (
 	"github.com/limpet-games/limpet/test/kinds/regress"
 )
 
-// TestCanaryAndUndo shows what takes real processes: that a host's vitals reveal a slow build, and that hosts return to a
+// TestCanaryAndUndo shows what takes real processes: that a host's health checks reveal a slow build, and that hosts return to a
 // build whose file is gone, also across crashes. The verdicts themselves are tested in internal/cli.
 func TestCanaryAndUndo(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	roomd, limpet, builds := filepath.Join(dir, "roomd"), program(t, "cmd/limpet"), program(t, "test/programs/roomd/regress")
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
 	must := func(err error) {
 		t.Helper()
@@ -66,17 +65,9 @@ func TestCanaryAndUndo(t *testing.T) {
 		must(h.Ready(ctx))
 	}
 
-	// The rollout goes on to a second canary if the first one's machine is too busy for a verdict.
 	deploy(regress.Slow)
-	roll(true, "build slow is worse than build good: rooms of kind ledger", "--canary", "10s")
-	if !slices.ContainsFunc(c.Hosts, func(h *cluster.Process) bool {
-		var s api.RestartState
-		must(c.Gateways[0].Admin(ctx, "/v1/restart?host="+h.Name, nil, &s))
-		return s.Change != nil && s.Change.Halt != nil && s.Change.Halt.Baseline.Later != nil
-	}) {
-		t.Error("no host has recorded the halt")
-	}
-	roll(false, "rolled back: host-", "--undo")
+	roll(true, "[slow:ledger]", "--canary", "1m")
+	await("the hosts are rolled back", good)
 
 	deploy(regress.Panic)
 	roll(false, "rolled out", "host-1", "host-2")

@@ -47,7 +47,7 @@ func (g *game) lossyUpgrade(ctx context.Context) error {
 		if slices.ContainsFunc(pods, func(p pod) bool { return !p.isHost && (!p.ready || p.tag != "v3") }) {
 			return fmt.Errorf("the pods are %+v", pods)
 		}
-		return g.checkRefusal(ctx)
+		return errors.Join(g.checkRefusal(ctx), checkEvents(ctx))
 	})
 	if err == nil && !gotReady() {
 		err = g.awaitTrades(ctx)
@@ -76,6 +76,21 @@ func (g *game) checkRefusal(ctx context.Context) error {
 	}
 	log.Printf("ps says: %s: %s\n%s", health.Problems[i].Title, health.Problems[i].Detail, health.Problems[i].Do)
 	return nil
+}
+
+// checkEvents returns an error unless an event, which kubectl describe shows, names the field that would be lost.
+func checkEvents(ctx context.Context) error {
+	var events struct{ Items []struct{ Message string } }
+	if err := get(ctx, "/api/v1/namespaces/"+namespace+"/events?fieldSelector=reason=Unhealthy", &events); err != nil {
+		return err
+	}
+	for _, e := range events.Items {
+		if strings.Contains(e.Message, "Items") {
+			log.Printf("kubectl describe says: %s", e.Message)
+			return nil
+		}
+	}
+	return fmt.Errorf("the events of the probes are %+v", events.Items)
 }
 
 func (g *game) rollback(ctx context.Context) error {

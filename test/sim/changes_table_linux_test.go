@@ -220,7 +220,7 @@ var channels = []channel{
 	{name: "reply", routes: "OnReply", before: errandAt(atAway, "ask", atHome)},
 	{name: "refund", routes: "OnReply", before: errandAt(atHome, "send", atAway), after: (*cell).refund},
 	{name: "lookup", routes: "OnMessage", before: inAdmission(atHome, "look", atAway)},
-	{name: "lookup-reply", routes: "OnAdmit", before: inAdmission(atAway, "peek", atHome)},
+	{name: "lookup-reply", routes: "OnAdmit", before: inAdmission(atAway, "peek", atHome), exception: "the caller of a lookup"},
 	{name: "transfer", routes: "OnJoin", before: withMember(errandAt(atHome, "transfer", atAway))},
 	{name: "transfer-settings", routes: "OnConfigure", before: withMember(errandAt(atHome, "found", atNew))},
 	{name: "lead", routes: "OnJoin", before: withMember(errandAt(atHome, "lead", atAway)), exception: "`rooms.Lead`"},

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -14,9 +15,6 @@ import (
 var wharves = []string{"wharf/small", "journaled-wharf/small", "wharf/large", "journaled-wharf/large"}
 
 func wharfAfter(room string) string { return wharves[(slices.Index(wharves, room)+1)%len(wharves)] }
-
-// mixedWait is how long a message may wait after the last fault, while builds differ. A canary takes 90 s.
-const mixedWait = 30 * time.Second
 
 // changedFormats runs builds whose messages, replies, lookups and transfers have other types and fields. What one sends,
 // no other may drop or cut short (G15).
@@ -31,9 +29,8 @@ type changedFormats struct {
 
 // voyage is what has become of a shipment.
 type voyage struct {
-	from    *process
-	began   time.Time
-	arrived bool
+	from  *process
+	began time.Time
 }
 
 func newChangedFormats(s *simulation, r random) workload {
@@ -49,6 +46,7 @@ func newChangedFormats(s *simulation, r random) workload {
 }
 
 func (*changedFormats) needsRollouts() {}
+func (*changedFormats) needsNewest()   {}
 
 func (w *changedFormats) kinds(p *process) []rooms.Kind {
 	format := w.formats[p.build](w)
@@ -81,10 +79,7 @@ func (w *changedFormats) departed(id string, from *process) {
 func (w *changedFormats) arrived(id string, at *process) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	v := w.voyages[id]
-	v.arrived = true
-	w.voyages[id] = v
-	if v.from.build != at.build {
+	if w.voyages[id].from.build != at.build {
 		w.s.count("shipments across builds", 1)
 	}
 }
@@ -95,12 +90,13 @@ func (w *changedFormats) voyage(id string) voyage {
 	return w.voyages[id]
 }
 
-// returned checks that a shipment has not failed while the build that sent it was there to read it.
+// returned checks that a shipment has failed only because a build could not read it, or after an accident.
 func (w *changedFormats) returned(room, id string, err error) {
 	w.s.count("shipments returned", 1)
 	w.s.notef("%s: %s has failed: %v", room, id, err)
-	if v := w.voyage(id); !v.from.Dead() && !w.s.realTime && w.s.accidents.noneSince(v.began) {
-		w.s.failf(room, "%s has failed, although %s still runs %s, which sent it: %v", id, v.from.node.name, v.from.buildName, err)
+	isUnreadable := strings.Contains(err.Error(), "has no place for")
+	if v := w.voyage(id); !isUnreadable && !v.from.Dead() && !w.s.realTime && w.s.accidents.noneSince(v.began) {
+		w.s.failf(room, "%s, which %s sent with %s, has failed: %v", id, v.from.node.name, v.from.buildName, err)
 	}
 }
 
@@ -151,29 +147,6 @@ func (w *changedFormats) sail(ctx context.Context, r random) {
 			w.s.failf(sailor.name, "voyage %d has no outcome: %v", n, err)
 			return
 		}
-	}
-}
-
-// verifyMixed checks that messages do not wait for the end of a rollout. As they stay in order, this also shows that
-// those which no running build can read have failed.
-func (w *changedFormats) verifyMixed(r random) {
-	var probes []shipment
-	for _, from := range wharves {
-		for _, to := range wharves {
-			s := shipment{fmt.Sprint("probe-", from, "-to-", to), to}
-			w.ship(r, from, s)
-			probes = append(probes, s)
-		}
-	}
-	patience := mixedWait
-	if w.s.realTime {
-		patience = retryFor
-	}
-	if !eventually(patience, func() bool {
-		probes = slices.DeleteFunc(probes, func(s shipment) bool { return w.voyage(s.ID).arrived })
-		return len(probes) == 0
-	}) {
-		w.s.failf(probes[0].To, "%s has not arrived after %v", probes[0].ID, patience)
 	}
 }
 

@@ -122,9 +122,6 @@ func inspectWharf[T any](w *changedFormats) func(context.Context, rooms.Applican
 		if a.From != "" {
 			err = a.Lookup(ctx, wharfAfter(a.Room), loadFreight[T](waybill{ID: "inspection"}, rand.IntN), &reply)
 		}
-		if err == nil {
-			w.unload(a.Room, "reply to a lookup", reply)
-		}
 		return reply, err
 	}
 }
@@ -134,11 +131,10 @@ func answerInspection[T any](h *wharf, r rooms.Room, _ string, lookup T) (T, err
 	return loadFreight[T](f.Waybill, newRandom(uint64(h.books.Sent), "inspection").IntN), nil
 }
 
-func landAtWharf[T, Admitted any](h *wharf, r rooms.Room, m rooms.Member, cargo T, admitted Admitted) error {
+func landAtWharf[T, Admitted any](h *wharf, r rooms.Room, m rooms.Member, cargo T, _ Admitted) error {
 	if rooms.LedFrom(m) == "" {
 		return nil
 	}
-	h.w.unload(roomID(r), "result of an admission", admitted)
 	f := h.w.unload(roomID(r), "transfer", cargo)
 	h.books.Items += f.items()
 	h.w.arrived(f.Waybill.ID, h.process)

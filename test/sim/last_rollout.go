@@ -3,18 +3,14 @@ package sim
 import "time"
 
 // A mixer is a workload whose final checks need the newest build on all hosts, because older ones keep calls for it.
-type mixer interface {
-	// verifyMixed is called after the last fault, while hosts still run different builds.
-	verifyMixed(random)
-}
+type mixer interface{ needsNewest() }
 
 // finishRollouts brings all hosts to the newest build if a workload needs that.
 func (s *simulation) finishRollouts() {
 	r := newRandom(s.Seed, "last rollout")
 	for _, w := range s.workloads {
-		if m, ok := w.(mixer); ok && !s.failed() {
+		if _, ok := w.(mixer); ok && !s.failed() {
 			time.Sleep(settleTime)
-			m.verifyMixed(r)
 			s.rollOutNewest(r)
 		}
 	}

@@ -154,6 +154,7 @@ func (s *simulation) start(n *node) {
 	if !n.host && s.current(n) != nil {
 		s.gatewayRestarts.begin()()
 	}
+	s.programs.abortTrial(n)
 	s.launch(n, launch{sockets: s.net.Process(n.ip), build: s.pickBuild(n), release: s.programs.atStart(n)})
 }
 

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -26,16 +27,17 @@ const postboxes = 3
 func (b *postbox) State() any { return &b.posted }
 
 func (b *postbox) Command(r rooms.Room, _ []byte) ([]byte, error) {
-	to := "postbox/sorting"
-	if b.release.has(misaddressed) {
-		to = "postbox/nowhere"
-	}
 	b.posted++
-	_ = rooms.Send(r, to, postcard{}) // a full outbox only leaves the judge less to count
+	_ = rooms.Send(r, "postbox/sorting", postcard{}) // a full outbox only leaves the judge less to count
 	return fmt.Append(nil, b.posted), nil
 }
 
-func (*postbox) receive(rooms.Room, string, postcard) (any, error) { return nil, nil }
+func (b *postbox) receive(rooms.Room, string, postcard) (any, error) {
+	if b.release.has(erring) {
+		return nil, errors.New("no such street")
+	}
+	return nil, nil
+}
 
 // rollouts has an operator ship good and bad releases with package rollout, to a cluster or to a server's hosts. Each
 // release is a round of faults; see deploy. Meanwhile rooms must count every command once.

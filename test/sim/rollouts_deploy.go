@@ -11,9 +11,9 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/judge"
-)
 
-import shipped "github.com/limpet-games/limpet/internal/ops/rollout"
+	shipped "github.com/limpet-games/limpet/internal/ops/rollout"
+)
 
 const (
 	releaseCanary = 12 * time.Second
@@ -44,7 +44,7 @@ type deploy struct {
 func (w *rollouts) ship(r random) {
 	time.Sleep(baselineTime)
 	w.releases++
-	next := newRelease(w.releases, pick(r, []flaw{flawless, subtle, subtle, misaddressed, crashing}))
+	next := newRelease(w.releases, pick(r, []flaw{flawless, subtle, subtle, erring, crashing}))
 	d, end := w.begin(r, next)
 	defer end()
 	switch err := d.rollOut(); {
@@ -96,8 +96,10 @@ func (d *deploy) rollOut() error {
 	switch {
 	case d.calm && isHarmless != (err == nil):
 		d.s.failf("release", "without a fault, the rollout of %s has ended with: %v", d.next, err)
-	case d.calm && d.next.has(misaddressed) && !slices.Contains(judge.Names(err), "message:postbox/postbox"):
-		d.s.failf("release", "the halt of %s does not name its messages: %v", d.next, err)
+	case d.calm && d.next.has(erring) && !slices.Contains(judge.Names(err), "errors:postbox"):
+		d.s.failf("release", "the halt of %s does not name its errors: %v", d.next, err)
+	case d.calm && err != nil && !eventually(propagationTime, func() bool { return d.allRun(d.good) }):
+		d.s.failf("release", "the rollout of %s has halted without a rollback: %v", d.next, err)
 	}
 	return err
 }

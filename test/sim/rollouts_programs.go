@@ -20,10 +20,10 @@ type release string
 type flaw string
 
 const (
-	flawless     flaw = "good"
-	subtle       flaw = "subtle"       // only the operator notices it
-	misaddressed flaw = "misaddressed" // its messages fail
-	crashing     flaw = "crashing"     // its processes exit after some seconds
+	flawless flaw = "good"
+	subtle   flaw = "subtle"   // only the operator notices it
+	erring   flaw = "erring"   // a handler returns errors
+	crashing flaw = "crashing" // its processes exit after some seconds
 )
 
 func newRelease(n int, f flaw) release { return release(fmt.Sprint("v", n, "-", f)) }
@@ -100,4 +100,11 @@ func (ps *programs) atStart(n *node) release {
 		return ps.read(pinned)
 	}
 	return installed
+}
+
+// abortTrial does what a host's process does first, unless it starts in a handover.
+func (ps *programs) abortTrial(n *node) {
+	if ps != nil && n.host {
+		ps.check(ps.keeper(n, ps.read(ps.installedOn(n))).AbortTrial())
+	}
 }

@@ -190,28 +190,31 @@ func (s *script) wantMailLog(within time.Duration, room, want string) {
 	}
 }
 
-func TestScriptedTargetMovesToItsMessage(t *testing.T) {
-	runMailrooms(t, rooms.Journal(), pearlBuild, plainBuild, func(s *script) {
-		s.command(roomA, "note mailroom/b 1")
-		s.wantMailLog(2*time.Second, roomB, "got {1}")
-		if s.hostOf(roomB) != s.hosts[1] {
-			s.t.Error("the room has moved for a field that both builds ignore")
+func TestScriptedMessageWaitsForTheRollout(t *testing.T) {
+	runMailrooms(t, rooms.Journal(), plainBuild, pearlBuild, func(s *script) {
+		s.command(roomB, "note mailroom/a 1")
+		s.wantMailLog(2*time.Second, roomA, "got {1}")
+		s.command(roomB, "send mailroom/a hoard")
+		s.command(roomB, "note mailroom/a 3")
+		s.wantMailLog(time.Minute/2, roomA, "got {1}")
+		if room := s.request(http.MethodGet, "/v1/room?room="+roomB, ""); !strings.Contains(room, "Parcel.Bags") {
+			s.t.Errorf("operators do not see why the message waits: %s", room)
 		}
-		s.command(roomA, "send mailroom/b hoard")
-		s.command(roomA, "note mailroom/b 3")
-		s.wantMailLog(time.Second, roomB, "got {1}; got {hoard [{2}]}; got {3 []}")
+		s.moveTo(roomA, s.hosts[1])
+		s.wantMailLog(5*time.Second, roomA, "got {1}; got {hoard [{2}]}; got {3 []}")
 
 		for n := range 8 { // so that the other host has less load
 			s.joinAs("ann", fmt.Sprint("mailroom/c", n))
-			s.moveTo(fmt.Sprint("mailroom/c", n), s.hosts[0])
+			s.moveTo(fmt.Sprint("mailroom/c", n), s.hosts[1])
 		}
 		time.Sleep(90 * time.Second) // it unloads
-		s.command(roomB, "log")
-		if s.hostOf(roomB) != s.hosts[0] {
+		s.command(roomA, "log")
+		if s.hostOf(roomA) != s.hosts[1] {
 			s.t.Error("the room has started on a build that has no place for its pearls")
 		}
-		s.replaceBuild(s.hosts[0], plainBuild)
-		s.command(roomB, "log")
+
+		s.replaceBuild(s.hosts[1], plainBuild)
+		s.command(roomA, "log")
 		time.Sleep(10 * time.Second)
 		if health := s.request(http.MethodGet, "/v1/health", ""); !strings.Contains(health, "State.Hoard.Bags") {
 			s.t.Errorf("the rollback has dropped the pearls silently: %s", health)
@@ -219,45 +222,37 @@ func TestScriptedTargetMovesToItsMessage(t *testing.T) {
 	})
 }
 
-func TestScriptedSenderMovesToItsReply(t *testing.T) {
+func TestScriptedReplyWaitsForTheRollout(t *testing.T) {
 	runMailrooms(t, rooms.Journal(), plainBuild, pearlBuild, func(s *script) {
 		s.command(roomA, "send mailroom/b ask")
-		s.wantMailLog(2*time.Second, roomA, "reply {answer [{2}]}")
+		s.wantMailLog(time.Minute/2, roomA, "")
+		s.moveTo(roomA, s.hosts[1])
+		s.wantMailLog(5*time.Second, roomA, "reply {answer [{2}]}")
 	})
 }
 
-func TestScriptedLookupsAcrossBuilds(t *testing.T) {
-	t.Run("lookup", func(t *testing.T) {
-		runMailrooms(t, rooms.Journal(), pearlBuild, plainBuild, func(s *script) {
-			s.joinAs("look", roomA)
-			s.wantMailLog(0, roomA, "admitted {look [{2}]}")
-		})
-	})
-	t.Run("reply", func(t *testing.T) {
-		runMailrooms(t, rooms.Journal(), plainBuild, pearlBuild, func(s *script) {
-			s.joinAs("peek", roomA)
-			s.wantMailLog(0, roomA, "admitted {seen [{2}]}")
-		})
+func TestScriptedLookupDoesWithoutANewField(t *testing.T) {
+	runMailrooms(t, rooms.Journal(), plainBuild, pearlBuild, func(s *script) {
+		s.joinAs("peek", roomA)
+		s.wantMailLog(0, roomA, "admitted {seen}")
 	})
 }
 
 func TestScriptedTransfersAcrossBuilds(t *testing.T) {
-	for _, verb := range []string{"transfer", "lead"} {
-		t.Run(verb, func(t *testing.T) {
-			runMailrooms(t, rooms.Journal(), pearlBuild, plainBuild, func(s *script) {
-				s.joinAs("ann", roomA)
-				s.command(roomA, verb+" mailroom/b x")
-				s.wantMailLog(3*time.Second, roomB, "joined {x [{2}]}")
-				from := roomB
-				for n := range 3 { // the other host has less load
-					to := fmt.Sprint("mailroom/new", n)
-					s.command(from, verb+" "+to+" y")
-					s.wantMailLog(2*time.Second, to, "settings {y [{2}]}; joined {y [{2}]}")
-					from = to
-				}
-			})
-		})
-	}
+	runMailrooms(t, rooms.Journal(), pearlBuild, plainBuild, func(s *script) {
+		s.joinAs("ann", roomA)
+		s.command(roomA, "transfer mailroom/b x")
+		s.wantMailLog(20*time.Second, roomA, "moved false")
+		s.wantMailLog(0, roomB, "")
+
+		from := roomA
+		for n := range 3 { // a new room gets the build that reads its settings, although the other host has less load
+			to := fmt.Sprint("mailroom/new", n)
+			s.command(from, "transfer "+to+" y")
+			s.wantMailLog(3*time.Second, to, "settings {y [{2}]}; joined {y [{2}]}")
+			from = to
+		}
+	})
 }
 
 // The only host of a build crashes with a message, a reply and a transfer on their way, and returns with the earlier build.
@@ -291,39 +286,12 @@ func TestScriptedRollbackLeavesNoReader(t *testing.T) {
 	}
 }
 
-// Neither build reads what the other sends, and both keep sending to one room.
-func TestScriptedRenamedFieldSettles(t *testing.T) {
+// The rollout will never bring the room a build that reads the message, so that fails soon.
+func TestScriptedRenamedFieldReturnsToItsSender(t *testing.T) {
 	runMailrooms(t, rooms.Journal(), gemBuild, pearlBuild, func(s *script) {
-		const target = "mailroom/target"
-		s.createRoom(target)
-		var log string
-		for round := range 30 {
-			s.command(roomA, "send "+target+" a")
-			s.command(roomB, "send "+target+" b")
-			time.Sleep(700 * time.Millisecond)
-			if log = s.command(target, "log"); round > 15 && s.hostOf(target) != s.hosts[1] {
-				s.t.Fatalf("the room still moves in round %d", round)
-			}
-		}
-		if n := strings.Count(log, "{a 1}") + strings.Count(log, " [{2}]}"); n != 60 {
-			s.t.Errorf("%d of 60 messages have arrived whole: %s", n, log)
-		}
-	})
-}
-
-// A room cannot return to the earlier build without losing a part of its state.
-func TestScriptedRoomKeepsWhatItHasReceived(t *testing.T) {
-	runMailrooms(t, rooms.Journal(), gemBuild, pearlBuild, func(s *script) {
-		s.command(roomB, "send mailroom/b hoard")
-		time.Sleep(time.Second)
 		s.command(roomA, "send mailroom/b 1")
-		time.Sleep(3 * time.Second)
-		if room := s.request(http.MethodGet, "/v1/room?room="+roomA, ""); !strings.Contains(room, "Parcel.Gems") || !strings.Contains(room, "State.Hoard.Bags") {
-			s.t.Errorf("operators do not see why the message waits: %s", room)
-		}
-		s.wantMailLog(12*time.Second, roomA, "back {1 1}")
-		s.command(roomA, "send mailroom/b 2")
-		s.wantMailLog(time.Second, roomB, "got {hoard [{2}]}; got {2 [{2}]}")
+		s.wantMailLog(15*time.Second, roomA, "back {1 1}")
+		s.wantMailLog(0, roomB, "")
 	})
 }
 

@@ -81,6 +81,11 @@ func (b *bank) readiness(n *node) string {
 	return b.callNode(n, http.MethodGet, "/readyz", "", "").body
 }
 
+// acceptID returns the ID with which a host's refusal says to accept its build.
+func (b *bank) acceptID(n *node) string {
+	return regexp.MustCompile(`LIMPET_ACCEPT_BUILD=(\w+)`).FindStringSubmatch(b.readiness(n))[1]
+}
+
 // reports reports whether ps has a problem or a hint whose detail contains a text.
 func (b *bank) reports(code, text string) bool {
 	var all api.Health
@@ -93,9 +98,9 @@ func (b *bank) reports(code, text string) bool {
 }
 
 // wantRefused checks that hosts come to name the lost field, and never get ready or run a room meanwhile.
-func (b *bank) wantRefused(hosts []*node) {
+func (b *bank) wantRefused(hosts []*node, field string) {
 	b.t.Helper()
-	isSilent := func(n *node) bool { return !strings.Contains(b.readiness(n), "State.Gems") }
+	isSilent := func(n *node) bool { return !strings.Contains(b.readiness(n), field) }
 	refused := eventually(2*time.Minute, func() bool {
 		for _, n := range hosts {
 			if live, _ := b.liveRooms(n); len(live) > 0 || b.current(n).daemon.Ready() {
@@ -103,7 +108,7 @@ func (b *bank) wantRefused(hosts []*node) {
 			}
 		}
 		time.Sleep(100 * time.Millisecond)
-		return !slices.ContainsFunc(hosts, isSilent) && b.reports("build_refused", "State.Gems")
+		return !slices.ContainsFunc(hosts, isSilent) && b.reports("build_refused", field)
 	})
 	if !refused {
 		b.t.Fatalf("the refusal is not reported: %s", b.readiness(hosts[0]))
@@ -166,7 +171,7 @@ func TestScriptedHostsRehearseNewBuilds(t *testing.T) {
 		for fault := range 4 {
 			b.deploy(b.newRelease(gemless), first...)
 			b.disturb(fault, first)
-			b.wantRefused(first)
+			b.wantRefused(first, "State.Gems")
 			b.deploy(b.good, first...) // a rollback
 			b.wantReady(first, 4*time.Second, 0, 0)
 
@@ -202,19 +207,18 @@ func TestScriptedOneSettingRunsARefusedBuild(t *testing.T) {
 	runBank(t, func(b *bank) {
 		lossy := b.newRelease(gemless)
 		b.deploy(lossy, b.hosts...)
-		b.wantRefused(b.hosts)
+		b.wantRefused(b.hosts, "State.Gems")
 		if !eventually(10*time.Second, func() bool { return b.reports("kind_without_host", "vault") }) {
 			b.t.Error("nobody is told that no host runs")
 		}
-		id := regexp.MustCompile(`LIMPET_ACCEPT_BUILD=(\w+)`).FindStringSubmatch(b.readiness(b.hosts[0]))[1]
-		b.hostFlags = []string{"--accept-build", id}
+		b.hostFlags = []string{"--accept-build", b.acceptID(b.hosts[0])}
 		b.deploy(lossy, b.hosts[0])
 		b.wantReady(b.hosts, 4*time.Second, 0, 0) // the others follow
 		b.wantVaults(`{"Gold":2}`)
 	})
 }
 
-// The rooms keep the field of a build that was rolled back, which the running build lacks too.
+// A rollback that loses a field waits for consent. The rooms then keep that field, which the running build lacks too.
 func TestScriptedRollbackBlocksNoFix(t *testing.T) {
 	runBank(t, func(b *bank) {
 		b.deploy(b.newRelease(richer), b.hosts...)
@@ -222,11 +226,14 @@ func TestScriptedRollbackBlocksNoFix(t *testing.T) {
 		b.wantVaults(`{"Gold":2,"Gems":2,"Pearls":1}`)
 		b.rest()
 		b.deploy(b.good, b.hosts...)
+		b.wantRefused(b.hosts, "State.Pearls")
+		b.hostFlags = []string{"--accept-build", b.acceptID(b.hosts[0])}
+		b.deploy(b.good, b.hosts...)
 		b.wantReady(b.hosts, 4*time.Second, 0, 0)
 		time.Sleep(propagationTime)
 
 		b.deploy(b.newRelease(gemless), b.hosts[0])
-		b.wantRefused(b.hosts[:1])
+		b.wantRefused(b.hosts[:1], "State.Gems")
 		if text := b.readiness(b.hosts[0]); strings.Contains(text, "Pearls") {
 			b.t.Errorf("the refusal has a loss of the running build: %s", text)
 		}
@@ -262,5 +269,19 @@ func TestScriptedHostRehearsesBeforeItRestartsInPlace(t *testing.T) {
 			b.t.Error("the refusal outlasts its build")
 		}
 		b.wantVaults(`{"Gold":2,"Gems":2}`)
+	})
+}
+
+// An old host that restarts in the middle of a rollout changes nothing, whatever the new build has stored.
+func TestScriptedRestartDuringARolloutIsNoRollback(t *testing.T) {
+	runBank(t, func(b *bank) {
+		b.deploy(b.newRelease(richer), b.hosts[0])
+		b.wantReady(b.hosts[:1], time.Minute, 1, 1)
+		b.idle.Store(false)
+		b.command("till/a", "deposit")
+		b.moveTo("till/a", b.hosts[0])
+		b.command("till/a", "deposit")
+		b.deploy(b.good, b.hosts[1])
+		b.wantReady(b.hosts[1:2], 10*time.Second, 0, 0)
 	})
 }

@@ -9,12 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/ops/admin"
-	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/judge"
-)
 
-import shipped "github.com/limpet-games/limpet/internal/ops/rollout"
+	shipped "github.com/limpet-games/limpet/internal/ops/rollout"
+)
 
 // runRelease calls f with a bad release for two hosts with rooms. Afterwards both must run the good one again.
 func runRelease(t *testing.T, supervised bool, bad flaw, f func(*script, *deploy)) {
@@ -78,34 +76,17 @@ func TestScriptedShortSilenceHaltsNoRollout(t *testing.T) {
 	})
 }
 
-func TestScriptedFailedMessagesHaltARollout(t *testing.T) {
-	runRelease(t, true, misaddressed, func(s *script, d *deploy) {
-		err := shipped.Run(context.Background(), d.fleet(d.good, d.next), releasePolicy, func(string) {})
-		if !slices.Contains(judge.Names(err), "message:postbox/postbox") {
-			s.t.Errorf("the rollout has ended with: %v", err)
+func TestScriptedBadBuildsAreRolledBack(t *testing.T) {
+	for name, supervised := range map[string]bool{"server": true, "cluster": false} {
+		for _, bad := range []flaw{erring, crashing} {
+			t.Run(name+"/"+string(bad), func(t *testing.T) {
+				runRelease(t, supervised, bad, func(s *script, d *deploy) {
+					err := shipped.Run(context.Background(), d.fleet(d.good, d.next), releasePolicy, func(string) {})
+					if err == nil || (bad == erring && !slices.Contains(judge.Names(err), "errors:postbox")) {
+						s.t.Errorf("the rollout has ended with: %v", err)
+					}
+				})
+			})
 		}
-	})
-}
-
-// Failures that a bad build has left behind would count against the next one, and then excuse those of a later build.
-func TestScriptedMessagesCountOnlyForTheirSender(t *testing.T) {
-	runScript(t, 1, func(s *script) {
-		const room = "postbox/0"
-		host := s.hosts[0]
-		s.serve(new(rollouts).kinds(&process{release: newRelease(1, misaddressed)})...)
-		s.createRoom(room)
-		s.current(host).stuck.Store(&[]string{"Claim", "Load"}) // so it cannot find out that the target is missing
-		s.command(room, "post")
-		s.replace(host)
-		s.command(room, "post")
-		time.Sleep(10 * time.Second)
-
-		client := &admin.Client{URLs: []string{"http://" + host.ip + opsPort}, Token: opsToken, HTTP: s.api}
-		state, err := admin.GetRestart.Call(context.Background(), client, api.HostName{Host: host.name})
-		s.must(err)
-		topic := api.Topic{Kind: "postbox", Event: api.MessageFailed, Of: "postbox"}
-		if n := judge.NewTable(state.Vitals.AllCounts())[topic].Events; n != 1 {
-			s.t.Errorf("the host counts %d failed messages, want the one that it has sent", n)
-		}
-	})
+	}
 }

@@ -42,11 +42,11 @@ function showRunning(server) {
   const { running = false, text = '', error = '' } = server?.rollback ?? {};
   sayOrHide($('rollback-note'), visible(running ? `Rolling back… ${text}` : error && `The last rollback has failed: ${error}`));
   if (!server) {
-    renew($('running'), h('p', {}, 'To return to the previous build, run ', typed(installation.served ? 'reload --undo' : 'rollout --undo')));
+    renew($('running'), h('p', {}, 'To return to the previous build, run ', typed('rollout --undo')));
     return;
   }
   if (server.reloading) {
-    renew($('running'), h('p', {}, running ? '' : 'A reload is in progress. You can roll back when it has finished.'));
+    renew($('running'), h('p', {}, running ? '' : 'A rollout is in progress. You can roll back when it has finished.'));
     return;
   }
   const button = order(`Roll back to ${visible(server.previous ?? '')}`, 'server/rollback', '', () => rollBack(server), 'bad');

@@ -173,10 +173,6 @@ envFrom:
 {{- with .Values.imagePullPolicy -}}
 imagePullPolicy: {{ . }}
 {{ end -}}
-startupProbe:
-  httpGet: { path: /healthz, port: ops }
-  periodSeconds: 1
-  failureThreshold: 60
 livenessProbe:
   httpGet: { path: /healthz, port: ops }
   periodSeconds: 5

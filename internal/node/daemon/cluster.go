@@ -22,6 +22,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/keyring"
 	"github.com/limpet-games/limpet/internal/node/skew"
 	"github.com/limpet-games/limpet/internal/sys/timer"
+	"github.com/limpet-games/limpet/internal/sys/version"
 )
 
 // ClusterFlags are the settings with which a node joins its cluster.
@@ -256,7 +257,7 @@ func (c *Cluster) members(settings ClusterFlags, boot uint64, self Self) (*direc
 		BindAddr: bind, BindPort: bound.Port, AdvertiseAddr: advertise,
 		LinkAddr: linkAddr, OpsAddr: self.Ops, Kinds: self.Kinds, Placements: self.Placements, Labels: self.Labels,
 		PerUser: self.PerUser,
-		Build:   c.Build().Name, Release: int(releaseOf(self.Network)), Routes: self.Routes,
+		Build:   c.Build().Name, Executable: version.Executable(), Release: int(releaseOf(self.Network)), Routes: self.Routes,
 		Cluster: settings.Cluster, Seeds: settings.Join, Transport: self.Network.Gossip(settings.Gossip),
 		Log: self.Log, Metrics: self.Metrics,
 	}

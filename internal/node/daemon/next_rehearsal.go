@@ -38,9 +38,9 @@ func (w *Wiring) Identity() version.Identity {
 	return version.Identity{Name: buildOf(w.Network), Executable: version.Executable()}
 }
 
-// IdentifyNext returns the identity of the installed program, given the build that it has described.
-func (w *Wiring) IdentifyNext(build string) (version.Identity, error) {
-	path, err := w.programOf(Target{})
+// IdentifyNext returns the identity of a target, given the build that it has described.
+func (w *Wiring) IdentifyNext(t Target, build string) (version.Identity, error) {
+	path, err := w.programOf(t)
 	if err != nil {
 		return version.Identity{}, err
 	}
@@ -50,9 +50,9 @@ func (w *Wiring) IdentifyNext(build string) (version.Identity, error) {
 	return version.Identify(path, build), nil
 }
 
-// RehearseNext runs the installed program's rehearse command with an environment that names the store, and writes its JSON to out.
-func (w *Wiring) RehearseNext(ctx context.Context, env []string, out io.Writer) error {
-	path, err := w.programOf(Target{})
+// RehearseNext runs a target's rehearse command with an environment that names the store, and writes its JSON to out.
+func (w *Wiring) RehearseNext(ctx context.Context, t Target, env []string, out io.Writer) error {
+	path, err := w.programOf(t)
 	if err != nil {
 		return err
 	}
@@ -60,7 +60,7 @@ func (w *Wiring) RehearseNext(ctx context.Context, env []string, out io.Writer) 
 		return m.Rehearse(ctx, path, out)
 	}
 	var said tail
-	cmd := exec.CommandContext(ctx, path, slices.Concat(Words(os.Args[1:]), []string{"rehearse", "--json", "--other-kinds"})...)
+	cmd := exec.CommandContext(ctx, path, slices.Concat(Words(os.Args[1:]), []string{"rehearse", "--json"})...)
 	cmd.Env, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = env, out, &said, time.Second
 	if err := cmd.Run(); err != nil {
 		return fmt.Errorf("%w: %s", err, bytes.TrimSpace(said))

@@ -11,14 +11,12 @@ import (
 
 // Target selects the program to which a process hands over. The zero value is the installed one.
 type Target struct {
-	Undo      bool // the build that ran before the last change
-	RollsBack bool // the installed program is an earlier build
-	// The other fields are the arguments of [undo.Keeper.Keep].
-	Build, Rollout string
-	KeepOlder      bool
+	Undo          bool // the build that ran before the last change
+	RollsBack     bool // the installed program is an earlier build
+	undo.Handover      // unless Undo is set
 }
 
-// openBuilds finds the node's previous build. If this process has just started with a build that was undone, it runs
+// openBuilds finds the node's previous build. If this process has just started with a build that was undone or refused, it runs
 // the previous one instead, and does not return.
 func (w *Wiring) openBuilds(p Process) {
 	installed, err := Program()
@@ -35,14 +33,17 @@ func (w *Wiring) openBuilds(p Process) {
 	if os.Getenv(flags.InheritVariable) != "" {
 		return
 	}
+	if err := w.Builds.AbortTrial(); err != nil {
+		w.Log.Error().Err(err).Msg("this build has crashed during its rollout, but the previous one cannot take its place")
+	}
 	path, err := w.Builds.Pinned()
 	if path != "" {
 		w.Log.Warn().Str("installed", version.Program()).Str("dir", w.Builds.Dir()).
-			Msg("the installed build was undone: running the previous one until the next rollout, or until dir is removed")
+			Msg("the installed build was undone or refused: running the previous one until the next rollout, or until dir is removed")
 		err = execInPlace(path, os.Environ())
 	}
 	if err != nil {
-		w.Log.Error().Err(err).Msg("the installed build was undone, but the previous one cannot run")
+		w.Log.Error().Err(err).Msg("the installed build was undone or refused, but the previous one cannot run")
 	}
 }
 
@@ -67,7 +68,7 @@ func (w *Wiring) programOf(t Target) (string, error) {
 func (w *Wiring) PrepareHandover(t Target) (string, error) {
 	w.rollsBack = t.RollsBack
 	if !t.Undo {
-		if err := w.Builds.Keep(t.Build, t.Rollout, t.KeepOlder); err != nil {
+		if err := w.Builds.Keep(t.Handover); err != nil {
 			w.Log.Warn().Err(err).Msg("cannot keep this build: limpet rollout --undo will not return to it")
 		}
 		return w.programOf(t)

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/sys/atomicfile"
@@ -71,7 +72,8 @@ func removeAbandoned(parent string) {
 	for _, e := range entries {
 		dir := filepath.Join(parent, e.Name())
 		r, err := readRecord(dir)
-		if err != nil || len(r.Changes) == 0 || time.Since(r.Changes[0].At) < abandonedAfter {
+		isRecent := func(c Change) bool { return time.Since(c.At) < abandonedAfter }
+		if err != nil || slices.ContainsFunc(append(r.Changes, r.Refused), isRecent) {
 			continue
 		}
 		if _, err := os.Stat(r.Installed); errors.Is(err, fs.ErrNotExist) {

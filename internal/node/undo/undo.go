@@ -1,4 +1,5 @@
-// Package undo keeps a copy of the build that a node ran before a handover, so that a rollout can be undone.
+// Package undo keeps a copy of the build that a node ran before a handover, so that a rollout can be undone, and so
+// that a build which was installed but refused does not start.
 //
 // A deploy replaces the program file before the node is asked to restart, and the node often may not write to that
 // file's directory. So the node copies its own image to a directory of its own, and runs the copy to go back. The copy
@@ -46,9 +47,15 @@ type Change struct {
 	Pinned bool `json:"pinned,omitempty"`
 	// Undone reports that the node was asked to return to From.
 	Undone bool `json:"undone,omitempty"`
-	// Halt is what [Keeper.Halt] has recorded about To.
-	Halt json.RawMessage `json:"halt,omitempty"`
+	// Trial reports that the rollout has given no verdict on To.
+	Trial bool `json:"trial,omitempty"`
 }
+
+// maxTrial ends the trial of a build whose rollout was interrupted.
+const maxTrial = time.Hour
+
+// OnTrial reports whether the change is to be taken back without a question if its build fails.
+func (c Change) OnTrial() bool { return c.Trial && time.Since(c.At) < maxTrial }
 
 // Build identifies an executable.
 type Build struct {
@@ -61,6 +68,8 @@ type record struct {
 	Installed string `json:"installed"`
 	// Changes has the latest change and the one before, which still applies if the handover failed.
 	Changes []Change `json:"changes"`
+	// Refused is a change that was not made. A process that starts with its To must run its From instead.
+	Refused Change `json:"refused,omitzero"`
 }
 
 const recordFile = "changes.json"
@@ -76,7 +85,8 @@ type Keeper struct {
 
 	writing sync.Mutex // held while the files change
 	mu      sync.Mutex
-	changes []Change // guarded by mu
+	changes []Change // guarded by mu, like refused
+	refused Change
 }
 
 // Open reads a node's record. It returns a usable Keeper even with an error, and nil if cfg.Dir is Off.
@@ -95,15 +105,22 @@ func Open(cfg Config) (*Keeper, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return k, nil
 	}
-	k.changes = r.Changes
-	if c, ok := k.Last(); ok && c.Undone && c.Pinned {
-		// Once the undone build has been replaced, it can only return because it is installed on purpose.
-		if id, idErr := identify(cfg.Installed); idErr == nil && id != c.To.ID {
-			c.Pinned = false
-			err = k.write(c)
-		}
+	k.changes, k.refused = r.Changes, r.Refused
+	if k.refused.To.ID != "" && k.isReplaced(k.refused.To) {
+		k.refused = Change{}
+		err = k.write(k.changes...)
+	}
+	if c, ok := k.Last(); ok && c.Undone && c.Pinned && k.isReplaced(c.To) {
+		c.Pinned = false
+		err = k.write(c)
 	}
 	return k, err
+}
+
+// isReplaced reports whether another program than b is installed. From then on, b can only return on purpose.
+func (k *Keeper) isReplaced(b Build) bool {
+	id, err := identify(k.cfg.Installed)
+	return err == nil && id != b.ID
 }
 
 // parentDir returns the absolute path of Config.Dir or its default, or "" if there is none.
@@ -146,36 +163,38 @@ func (k *Keeper) find() (Change, bool) {
 	return Change{}, false
 }
 
-// Keep prepares a handover to the installed program, whose build is named next. If that is another build, it copies the
-// running one. With older, the build that is already kept stays the previous one instead. A rollout of the running build
-// removes its Halt.
-func (k *Keeper) Keep(next, rollout string, older bool) error {
+// Handover describes a handover to the installed program.
+type Handover struct {
+	Build   string // its name
+	Rollout string
+	Trial   bool
+	// KeepOlder lets the build that is already kept stay the previous one, in place of the running one.
+	KeepOlder bool
+}
+
+// Keep prepares a handover. If the installed program is another build, it copies the running one.
+func (k *Keeper) Keep(h Handover) error {
 	if k == nil {
 		return nil
 	}
 	k.writing.Lock()
 	defer k.writing.Unlock()
-	from, err := k.running()
-	to, toErr := identify(k.cfg.Installed)
-	switch err = errors.Join(err, toErr); {
-	case err != nil || from == to && rollout == "":
+	c, differs, err := k.toInstalled(h.Build)
+	if err != nil || !differs {
 		return err
-	case from == to:
-		return k.setHalt(nil)
-	case k.dir == "":
-		return errors.New("there is no state or cache directory: set --undo-dir")
 	}
-	c := Change{From: Build{k.cfg.Build, from}, To: Build{next, to}, At: time.Now(), Rollout: rollout}
+	k.setRefused(Change{})
+	c.Rollout, c.Trial = h.Rollout, h.Trial
 	last, changed := k.Last()
-	last.Pinned = false
-	switch older = older && changed; {
-	case older && last.From.ID == to: // the previous build has been installed again
+	last.Pinned, last.Trial = false, false
+	switch older := h.KeepOlder && changed; {
+	case older && last.From.ID == c.To.ID: // the previous build has been installed again
 		last.Undone = true
 		return k.write(last)
 	case older && k.verify(last.From) == nil:
 		c.From = last.From
-	case k.verify(c.From) != nil:
-		if err := copyFile(k.cfg.Running, k.file(c.From)); err != nil {
+	default:
+		if err := k.copyRunning(c.From); err != nil {
 			return err
 		}
 	}
@@ -185,23 +204,74 @@ func (k *Keeper) Keep(next, rollout string, older bool) error {
 	return k.write(c)
 }
 
-// Halt records, as JSON, why the rollout of the running build has halted. Without a previous build it does nothing.
-func (k *Keeper) Halt(halt json.RawMessage) error {
+// toInstalled returns the change from the running build to the installed one, which is named next.
+func (k *Keeper) toInstalled(next string) (c Change, differs bool, err error) {
+	from, err := k.running()
+	to, toErr := identify(k.cfg.Installed)
+	if err = errors.Join(err, toErr); err == nil && from != to && k.dir == "" {
+		err = errors.New("there is no state or cache directory: set --undo-dir")
+	}
+	return Change{From: Build{k.cfg.Build, from}, To: Build{next, to}, At: time.Now()}, from != to, err
+}
+
+func (k *Keeper) copyRunning(b Build) error {
+	if k.verify(b) == nil {
+		return nil
+	}
+	return copyFile(k.cfg.Running, k.file(b))
+}
+
+// Refuse keeps the node on the running build: from now on, [Keeper.Pinned] returns a copy of it to a process that starts
+// with the installed one.
+func (k *Keeper) Refuse() error {
+	if k == nil {
+		return ErrNone
+	}
+	k.writing.Lock()
+	defer k.writing.Unlock()
+	c, differs, err := k.toInstalled("")
+	if err != nil || !differs {
+		return err
+	}
+	if err := k.copyRunning(c.From); err != nil {
+		return err
+	}
+	if err := syncFile(k.file(c.From)); err != nil {
+		return err
+	}
+	return k.write(k.setRefused(c)...)
+}
+
+// setRefused also returns the changes, which the record has beside it.
+func (k *Keeper) setRefused(c Change) []Change {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.refused = c
+	return k.changes
+}
+
+// Pass ends the trial of the running build. It fails if the node has returned to its previous one.
+func (k *Keeper) Pass() error {
 	if k == nil {
 		return nil
 	}
 	k.writing.Lock()
 	defer k.writing.Unlock()
-	return k.setHalt(halt)
+	c, ok := k.Last()
+	if !ok || c.Undone {
+		return errors.New("it has restarted with its previous build")
+	}
+	c.Trial = false
+	return k.write(c)
 }
 
-func (k *Keeper) setHalt(halt json.RawMessage) error {
-	c, ok := k.Last()
-	if !ok || c.Undone || c.Halt == nil && halt == nil {
+// AbortTrial undoes a change that is on trial. Call it in a process that has not started in a handover: the last one has crashed.
+func (k *Keeper) AbortTrial() error {
+	if c, ok := k.Last(); !ok || c.Undone || !c.OnTrial() {
 		return nil
 	}
-	c.Halt = halt
-	return k.write(c)
+	_, err := k.Undo()
+	return err
 }
 
 // Previous returns the path of the build that ran before the last change, unless that is already undone.
@@ -224,22 +294,39 @@ func (k *Keeper) Undo() (string, error) {
 	defer k.writing.Unlock()
 	c, _ := k.Last()
 	c.Undone, c.Pinned = true, true
+	if refused := k.refused; refused.To.ID != "" { // the running build no longer stands in for that one
+		refused.From = c.From
+		k.setRefused(refused)
+	}
 	if err := syncFile(path); err != nil {
 		return path, err
 	}
 	return path, k.write(c)
 }
 
-// Pinned returns the path of the build that a new process must run instead of its own, which has been undone, or "".
+// Pinned returns the path of the build that a new process must run instead of its own, which was undone or refused, or "".
 func (k *Keeper) Pinned() (string, error) {
-	c, ok := k.Last()
-	if !ok || !c.Pinned || c.Undone {
+	c, pinned := k.pin()
+	if !pinned {
 		return "", nil
 	}
 	if err := errors.Join(k.verify(c.From), unprivileged(k.cfg.Running)); err != nil {
 		return "", err
 	}
 	return k.file(c.From), nil
+}
+
+func (k *Keeper) pin() (c Change, pinned bool) {
+	if c, ok := k.Last(); k == nil || (ok && c.Pinned && !c.Undone) {
+		return c, ok
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.refused.To.ID == "" {
+		return c, false
+	}
+	id, _ := k.running() // "" matches no build
+	return k.refused, id == k.refused.To.ID
 }
 
 // Dir returns the directory with this node's copies and their record.
@@ -268,7 +355,8 @@ func (k *Keeper) verify(b Build) error {
 
 // write replaces the record, and removes the copies that it no longer needs.
 func (k *Keeper) write(changes ...Change) error {
-	raw, err := json.Marshal(record{k.cfg.Installed, changes})
+	refused := k.refused // only writers change it
+	raw, err := json.Marshal(record{k.cfg.Installed, changes, refused})
 	if err == nil {
 		err = os.MkdirAll(k.dir, 0o700)
 	}
@@ -283,7 +371,8 @@ func (k *Keeper) write(changes ...Change) error {
 	k.mu.Unlock()
 	entries, _ := os.ReadDir(k.dir) // the next write tries again
 	for _, e := range entries {
-		if e.IsDir() && !slices.ContainsFunc(changes, func(c Change) bool { return c.From.ID == e.Name() }) {
+		needs := func(c Change) bool { return c.From.ID == e.Name() }
+		if e.IsDir() && !needs(refused) && !slices.ContainsFunc(changes, needs) {
 			_ = os.RemoveAll(filepath.Join(k.dir, e.Name()))
 		}
 	}

@@ -54,6 +54,7 @@ func (m *machine) exec(path string) {
 func (m *machine) start() {
 	m.t.Helper()
 	m.exec(m.installed())
+	must(m.t, m.AbortTrial())
 	path, err := m.Pinned()
 	must(m.t, err)
 	if path != "" {
@@ -66,9 +67,14 @@ func (m *machine) do(step string) {
 	switch verb, build, _ := strings.Cut(step, " "); verb {
 	case "install":
 		m.install(build)
-	case "rollout", "fix", "fail":
+	case "refuse":
 		m.install(build)
-		must(m.t, m.Keep(build, "", verb == "fix"))
+		must(m.t, m.Refuse())
+	case "pass":
+		must(m.t, m.Pass())
+	case "rollout", "fix", "fail", "try":
+		m.install(build)
+		must(m.t, m.Keep(Handover{Build: build, KeepOlder: verb == "fix", Trial: verb == "try"}))
 		if verb != "fail" {
 			m.exec(m.installed())
 		}
@@ -85,6 +91,14 @@ func (m *machine) do(step string) {
 func TestWhichBuildRuns(t *testing.T) {
 	for steps, want := range map[string]string{
 		"undo":                                            "v1",
+		"refuse v2, crash, crash":                         "v1",
+		"refuse v2, install v3, crash":                    "v3",
+		"refuse v2, crash, rollout v2, crash":             "v2",
+		"rollout v2, refuse v3, crash, undo":              "v1",
+		"rollout v2, refuse v3, undo, crash":              "v1",
+		"try v2, crash, crash":                            "v1",
+		"try v2, pass, crash":                             "v2",
+		"try v2, pass, undo":                              "v1",
 		"rollout v2, undo":                                "v1",
 		"rollout v2, rollout v3, undo":                    "v2",
 		"rollout v2, rollout v3, undo, undo":              "v2",
@@ -110,25 +124,6 @@ func TestWhichBuildRuns(t *testing.T) {
 		}
 		if m.runs != want {
 			t.Errorf("%s: build %s runs, want %s", steps, m.runs, want)
-		}
-	}
-}
-
-func TestHaltLastsUntilTheNextRollout(t *testing.T) {
-	for _, next := range []string{"v2", "v3"} {
-		m := newMachine(t)
-		m.do("rollout v2")
-		must(t, m.Halt([]byte(`"slow"`)))
-		m.do("crash")
-		m.do("rollout v2") // a plain restart
-		if c, _ := m.Last(); string(c.Halt) != `"slow"` {
-			t.Errorf("after a crash and a restart: %+v", c)
-		}
-		m.install(next)
-		must(t, m.Keep(next, "second", true))
-		m.exec(m.installed())
-		if c, _ := m.Last(); c.Halt != nil || c.From.Name != "v1" {
-			t.Errorf("after a rollout of %s: %+v", next, c)
 		}
 	}
 }
@@ -185,7 +180,7 @@ func TestDirectory(t *testing.T) {
 		}
 	}
 	k, err := Open(Config{Dir: Off})
-	must(t, errors.Join(err, k.Keep("v2", "", false)))
+	must(t, errors.Join(err, k.Keep(Handover{Build: "v2"})))
 	if _, err := k.Undo(); !errors.Is(err, ErrNone) {
 		t.Errorf("undo without copies: %v", err)
 	}

@@ -2,18 +2,19 @@ package admin
 
 import (
 	"context"
-	"encoding/json"
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
+	"github.com/limpet-games/limpet/internal/node/undo"
 	"github.com/limpet-games/limpet/internal/ops/api"
 )
 
-// TargetOf returns the program that a restart command selects.
-func TargetOf(o api.RestartOrder) daemon.Target {
-	return daemon.Target{Undo: o.Undo, RollsBack: o.RollsBack, Rollout: o.Rollout, KeepOlder: o.KeepOlder}
+// TargetOf returns the program that a restart command selects. build is its name, if that is known yet.
+func TargetOf(o api.RestartOrder, build string) daemon.Target {
+	return daemon.Target{Undo: o.Undo, RollsBack: o.RollsBack,
+		Handover: undo.Handover{Build: build, Rollout: o.Rollout, Trial: o.Trial, KeepOlder: o.KeepOlder}}
 }
 
 // ChangeOf returns the change that led to a node's build, or nil if the node has no record of one.
@@ -22,25 +23,20 @@ func ChangeOf(w *daemon.Wiring) *api.BuildChange {
 	if !ok {
 		return nil
 	}
-	change := &api.BuildChange{From: c.From.Name, To: c.To.Name, AgoMS: time.Since(c.At).Milliseconds(), Rollout: c.Rollout, Undone: c.Undone}
-	var halt api.Halt
-	if !c.Undone && json.Unmarshal(c.Halt, &halt) == nil {
-		change.Halt = &halt
-	}
-	return change
+	return &api.BuildChange{From: c.From.Name, To: c.To.Name, AgoMS: time.Since(c.At).Milliseconds(), Rollout: c.Rollout,
+		Undone: c.Undone, OnTrial: c.OnTrial() && !c.Undone}
 }
 
-// Halt records at a host that it has failed as a canary.
-var Halt = toNode(opshttp.RoleDrain, "POST /v1/halt", hostHalt,
-	func(s *server, _ context.Context, q api.HaltRequest) (*directory.Node, api.Halt, error) {
-		n, err := s.host(q.Host)
-		return n, q.Halt, err
+// Verdict tells a node how its rollout has ended.
+var Verdict = toNode(opshttp.RoleDrain, "POST /v1/verdict", nodeVerdict,
+	func(s *server, _ context.Context, q api.VerdictRequest) (*directory.Node, api.Verdict, error) {
+		n, err := find(s.nodes(), "node", q.Host)
+		return n, q.Verdict, err
 	})
 
-var hostHalt = nodeCall("halt", func(s *server, _ context.Context, halt api.Halt) (Nothing, error) {
-	raw, err := json.Marshal(halt)
-	if err != nil {
-		return Nothing{}, err
+var nodeVerdict = nodeCall("verdict", func(s *server, _ context.Context, v api.Verdict) (Nothing, error) {
+	if v.Passed {
+		return Nothing{}, s.Builds.Pass()
 	}
-	return Nothing{}, s.Builds.Halt(raw)
+	return Nothing{}, s.Builds.Refuse()
 })

@@ -48,6 +48,7 @@ type Change struct {
 	Build       string             `json:"build,omitempty"`
 	Commit      string             `json:"commit,omitempty"`        // the subject and time of its Git commit, if known
 	Executable  string             `json:"executable,omitempty"`    // its platform, a dot and a hash; builds may share a version
+	Program     string             `json:"program,omitempty"`       // the import path of its main package, if known
 	Previous    string             `json:"previous,omitempty"`      // the build that it has replaced, if known
 	KeepSeconds map[string]float64 `json:"keep_seconds,omitempty"`  // the retention of each of its kinds; 0 is forever
 	CopySeconds float64            `json:"copy_seconds,omitempty"`  // the interval of the scheduled copies of releases up to 0.13.0

@@ -5,27 +5,18 @@ type EventType string
 
 // The events that hosts count. Each comment says what [Count.Others] counts, and what [Topic.Of] is.
 const (
-	Errors         EventType = "errors"      // calls without an error; the handler's name and type
-	Undecodable    EventType = "undecodable" // data that reached its handler; the handler's name
-	Refused        EventType = "refused"     // calls that returned nil; the handler's name
-	Kicked         EventType = "kicked"      // members who left in other ways
-	Closed         EventType = "closed"      // rooms that became empty and stayed open
-	TransferFailed EventType = "transfer"    // transfers that worked; the target's kind, or "" if the host lacks it
-	MessageFailed  EventType = "message"     // messages that were applied or refused; likewise
-	Misfit         EventType = "misfit"      // samples of players' data that fit their type; the handler's name and type
-	Sent           EventType = "sent"        // rooms and members, times seconds
-	Logged         EventType = "logged"      // likewise
-	RoomFailed     EventType = "failed"      // nothing; what the rooms did, such as "panicked"
-	Panicked       EventType = "panicked"    // nothing; the handler's name and type. These are the RoomFailed of players' actions
+	Errors      EventType = "errors"      // calls without an error; the handler's name and type
+	Undecodable EventType = "undecodable" // data that reached its handler; the handler's name
+	RoomFailed  EventType = "failed"      // nothing; what the rooms did, such as "panicked"
+	Panicked    EventType = "panicked"    // nothing; the handler's name and type. These are the RoomFailed of players' actions
 )
 
 // The events that are not counted.
 const (
-	Slow       EventType = "slow"       // a kind's rooms lag
-	Memory     EventType = "memory"     // a host's memory keeps growing
-	Goroutines EventType = "goroutines" // a host's goroutines leak
-	Retired    EventType = "retired"    // the build no longer serves a kind
-	Expired    EventType = "expired"    // the build's KeepFor would delete stored rooms of a kind
+	Slow    EventType = "slow"    // a kind's rooms lag
+	Lost    EventType = "lost"    // the build has no place for stored data of a kind
+	Retired EventType = "retired" // the build no longer serves a kind
+	Expired EventType = "expired" // the build's KeepFor would delete stored rooms of a kind
 )
 
 // Topic is an event in one part of a game.
@@ -41,9 +32,8 @@ type Count struct {
 	Events int64 `json:"events,omitempty"`
 	// Repeats counts the Events that came from the same few players as those before them.
 	Repeats int64  `json:"repeats,omitempty"`
-	Others  int64  `json:"others,omitempty"`  // occasions on which the event did not occur
-	Seconds int64  `json:"seconds,omitempty"` // for Sent and Logged, how long the kind has had rooms
-	Text    string `json:"text,omitempty"`    // of the most frequent recent event; may contain what players have sent
+	Others  int64  `json:"others,omitempty"` // occasions on which the event did not occur
+	Text    string `json:"text,omitempty"`   // of the most frequent recent event; may contain what players have sent
 }
 
 // Share returns the fraction of the occasions on which the event occurred, or 0 if there were none.

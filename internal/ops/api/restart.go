@@ -13,24 +13,27 @@ type RestartRequest struct {
 // RestartOrder commands a node to perform a handover: a restart in place.
 type RestartOrder struct {
 	DryRun bool `json:"dry_run,omitempty"` // only report the plan
-	Force  bool `json:"force,omitempty"`   // proceed even if the next program drops kinds that have rooms
+	Force  bool `json:"force,omitempty"`   // proceed even if rooms break or lose data
 
 	// Undo runs the build from before the node's last BuildChange instead of the installed program.
 	Undo bool `json:"undo,omitempty"`
 	// Rollout is recorded in the BuildChange that this restart makes.
 	Rollout string `json:"rollout,omitempty"`
+	// Trial makes the node return to its previous build if it has to start again before its Verdict.
+	Trial bool `json:"trial,omitempty"`
 	// KeepOlder keeps the previous build instead of the running one, whose rollout was never finished.
 	KeepOlder bool `json:"keep_older,omitempty"`
 	// Accept names the findings that are intended. In those, the next program is not compared with this one.
 	Accept []string `json:"accept,omitempty"`
 	// RollsBack says that the installed program is an earlier build, so problems are not blamed on it as on a new one.
+	// It is the supervisor that has checked it.
 	RollsBack bool `json:"rolls_back,omitempty"`
 
-	// Rehearse makes a dry run start the rehearsal of the installed program, or report on it if it has the same value as before.
+	// Rehearse makes a dry run start the rehearsal of the next program, or report on it if it has the same value as before.
 	Rehearse string `json:"rehearse,omitempty"`
 	// Tolerate is the number of stored rooms that may break or lose data in a rehearsal.
 	Tolerate int `json:"tolerate,omitempty"`
-	// AcceptBuild is the ID of a build that has passed such a rehearsal. The host rehearses any other new build before it restarts.
+	// AcceptBuild is the ID of a build that has passed such a rehearsal. The host rehearses any other build before it restarts.
 	AcceptBuild string `json:"accept_build,omitempty"`
 }
 
@@ -42,7 +45,7 @@ const (
 	RehearsalDone     = "done"
 )
 
-// Rehearsal describes the check of a host's installed program against the stored rooms.
+// Rehearsal describes the check of a host's next program against the stored rooms.
 type Rehearsal struct {
 	Build string `json:"build"` // its ID
 	State string `json:"state"`
@@ -76,14 +79,17 @@ type RestartState struct {
 	Next *Description `json:"next,omitempty"`
 	// Gone lists the kinds that the host serves and the next program does not.
 	Gone []string `json:"gone,omitempty"`
+	// Rebuilt reports that the next program has the name of the running one, but other contents.
+	Rebuilt bool `json:"rebuilt,omitempty"`
 	// Spare counts the rooms that would be handed over through the store, because shared memory seems too small.
 	Spare int `json:"spare,omitempty"`
 	// Changes describes how the next program changes the host's kinds.
 	Changes []string `json:"changes,omitempty"`
 	// Older reports that the next program cannot read some kind's state.
 	Older bool `json:"older,omitempty"`
-	// OneWay lists the kinds that cannot be rolled back once the next program has saved them, and that are not declared
-	// one-way.
+	// Irreversible reports that this program cannot read some kind's state once the next one has saved it.
+	Irreversible bool `json:"irreversible,omitempty"`
+	// OneWay lists those of these kinds that are not declared one-way.
 	OneWay []string `json:"one_way,omitempty"`
 
 	// Unconfirmed lists the kinds that are saved in the previous state version until the rolling upgrade is confirmed.
@@ -101,7 +107,7 @@ type RestartState struct {
 
 	// Change is nil unless a handover has brought the node's build, and the node has kept the previous one.
 	Change *BuildChange `json:"change,omitempty"`
-	// Vitals is nil for gateways, and for hosts of older releases.
+	// Vitals is nil for gateways.
 	Vitals *Vitals `json:"vitals,omitempty"`
 
 	// ClientChanges, set only in a plan, describes the other changes that break the current clients: those of join data, inputs,
@@ -130,27 +136,22 @@ type BuildChange struct {
 	From    string `json:"from"`
 	To      string `json:"to"`
 	AgoMS   int64  `json:"ago_ms"`
-	Rollout string `json:"rollout,omitempty"` // the same for the nodes that one command has restarted
-	Undone  bool   `json:"undone,omitempty"`  // the node has returned to From
-	Halt    *Halt  `json:"halt,omitempty"`    // set while the node runs To, if it failed as a canary with that build
+	Rollout string `json:"rollout,omitempty"`  // the same for the nodes that one command has restarted
+	Undone  bool   `json:"undone,omitempty"`   // the node has returned to From
+	OnTrial bool   `json:"on_trial,omitempty"` // the node awaits a Verdict
 }
 
-// Halt records that a canary has failed, so that the next rollout does not take its build for a good one.
-type Halt struct {
-	Reason   string   `json:"reason"`
-	Baseline Baseline `json:"baseline,omitzero"`
+// Verdict ends a rollout at a node.
+type Verdict struct {
+	// Passed ends the trial of the node's build. Otherwise the node keeps the build that it runs, also at its next start,
+	// in place of the installed one.
+	Passed bool `json:"passed,omitempty"`
 }
 
-// Baseline holds two readings of a host with its last good build. Those of an older release are nil.
-type Baseline struct {
-	Earlier *Vitals `json:"earlier,omitempty"`
-	Later   *Vitals `json:"later,omitempty"`
-}
-
-// HaltRequest records a Halt at a host.
-type HaltRequest struct {
-	Host string `json:"host"`
-	Halt
+// VerdictRequest selects the node for a Verdict.
+type VerdictRequest struct {
+	Host string `json:"host"` // a host or a gateway
+	Verdict
 }
 
 // SharedChange is a field of a kind's shared state that a program changes or removes.
@@ -168,7 +169,7 @@ type Failures struct {
 	Panics  int64 `json:"panics"`  // panics in room code, and crashes of isolated kinds' processes
 	Stuck   int64 `json:"stuck"`   // calls of room code that took more than a second
 	Refused int64 `json:"refused"` // rooms whose checkpoint was too large or could not be encoded
-	// Lost counts the rooms with stored data that the build has no place for. That is normal after a rollback.
+	// Lost counts the rooms with stored data that the build has no place for.
 	Lost int64 `json:"lost,omitempty"`
 }
 

@@ -32,8 +32,7 @@ type Counter struct {
 	time    atomic.Int64 // nanoseconds
 
 	errors, panics *Tally
-	// These are shared by the handler's types, and nil unless the handler can return an error.
-	refusals, undecodable *Tally
+	undecodable    *Tally // shared by the handler's types; nil unless the handler can return an error
 }
 
 // Counter returns the counter of a handler that can return an error. The program must have a fixed number of handlers,
@@ -55,25 +54,17 @@ func (s *Stats) counter(h api.Handler, returns bool) *Counter {
 		c = &Counter{handler: h, errors: s.Tally(h.Topic(api.Errors)), panics: s.Tally(h.Topic(api.Panicked))}
 		if returns {
 			untyped := api.Handler{Kind: h.Kind, Name: h.Name}
-			c.refusals, c.undecodable = s.Tally(untyped.Topic(api.Refused)), s.Tally(untyped.Topic(api.Undecodable))
+			c.undecodable = s.Tally(untyped.Topic(api.Undecodable))
 		}
 		s.byName[h], s.counters = c, append(s.counters, c)
 	}
 	return c
 }
 
-// Worked counts n calls that returned nil.
+// Worked counts n calls that returned nil or a refusal, which is not an error.
 func (c *Counter) Worked(n int) {
 	c.undecodable.AddOthers(n)
 	c.errors.AddOthers(n)
-	c.refusals.AddOthers(n)
-}
-
-// Refused counts a call that returned a refusal, which is not an error.
-func (c *Counter) Refused(player, text string) {
-	c.undecodable.AddOthers(1)
-	c.errors.AddOthers(1)
-	c.refusals.Add(player, text)
 }
 
 // Failed counts a call that returned an error with the given text.
@@ -83,7 +74,7 @@ func (c *Counter) Failed(player, text string) {
 }
 
 // Panicked counts a player's call that panicked.
-func (c *Counter) Panicked(player string) { c.panics.AddEvents(player, 1) }
+func (c *Counter) Panicked(player string) { c.panics.Add(player, "") }
 
 // Invalid counts a player's data that the handler could not be called with.
 func (c *Counter) Invalid(player, text string) {
@@ -145,7 +136,7 @@ func (s *Stats) Collect(ch chan<- prometheus.Metric) {
 		send := func(d *prometheus.Desc, v float64) {
 			ch <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, v, n.Kind, n.Name, n.Type)
 		}
-		if c.refusals != nil {
+		if c.undecodable != nil {
 			send(descCalls, float64(n.Calls))
 			send(descErrors, float64(n.Errors))
 		}

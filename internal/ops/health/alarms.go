@@ -66,7 +66,6 @@ var alarms = []alarm{
 	{losingData, time.Minute, []*Condition{SecondServer, StoreShared}},
 
 	{gameBroken, pastFailover, []*Condition{HandlersFail}},
-	{gameBroken, pastFailover, []*Condition{BehaviorChanged}},
 	{gameBroken, pastFailover, []*Condition{RoomsBroken}},
 
 	{mostLag, pastRush, []*Condition{CodeSlow, StateLarge}},

@@ -90,12 +90,16 @@ const serveRestarts = "The server restarts processes that crash or hang, and its
 // Problems of a build that has never run on the store.
 var (
 	BuildRefused = condition(byHosts, api.Warning, "build_refused", Condition{
-		Title: "A new build takes no rooms, because stored rooms would break or lose data", Runbook: "LimpetBuildRefused",
-		Do: "Deploy a fix, or the previous build again (on Kubernetes: helm rollback). If the loss is intended, add the name to " +
+		Title: "A build takes no rooms, because stored rooms would break or lose data", Runbook: "LimpetBuildRefused",
+		Do: "Deploy a fix, or the build that ran before it (on Kubernetes: helm rollback). If the loss is intended, add the name to " +
 			"Kind.Obsolete, or do as the details say."})
 	BuildRehearsing = condition(byHosts, api.Hint, "build_rehearsing", Condition{
 		Title: "A new build takes no rooms until it has been tried on the stored ones", Runbook: "LimpetBuildRefused",
 		Do: "Wait. Its hosts get ready by themselves if no room would break or lose data."})
+	DeploysFail = condition(byHosts, api.Hint, "deploys_fail", Condition{
+		Title: "No rollout can work, because the game's program does not start beside a running host", Runbook: "LimpetBuildRefused",
+		Do: "Each check of a build runs main in a further process. Serve HTTP with host.Handle and profiles from the operations " +
+			"listener, or let main go on if its port is taken."})
 )
 
 // Problems of the whole cluster or its store.
@@ -173,7 +177,7 @@ var (
 	KindWithoutHost = condition(byView, api.Critical, "kind_without_host", Condition{
 		Title: "No host accepts new rooms of some kinds", Runbook: "LimpetNoHost", symptomOf: []*Condition{BuildRefused},
 		Do:       "Start another host that serves them, or cancel a drain (limpet drain HOST --cancel).",
-		doServed: "Cancel any drain (limpet drain HOST --cancel). If a new build lacks those kinds, go back with limpet reload --undo."})
+		doServed: "Cancel any drain (limpet drain HOST --cancel). If a new build lacks those kinds, go back with limpet rollout --undo."})
 )
 
 // Problems of individual nodes.
@@ -268,10 +272,6 @@ var (
 	RoutesFail = condition(byHosts, api.Warning, "routes_fail", Condition{
 		Title: "HTTP routes of the game fail for most requests", Runbook: "LimpetRoutesFail", symptomOf: []*Condition{HandlersFail},
 		Do: "Fix the cause in the details. If sign-ins fail, check the client ID, the secret and the redirect URL at the provider."})
-	BehaviorChanged = condition(byHosts, api.Warning, "behavior_changed", Condition{
-		Title: "The new build behaves very differently from the previous one", Status: "regressed", Runbook: "LimpetBehaviorChanged",
-		diagnosed: true, byBuild: true,
-		Do: "If the change is intended, do nothing: this report ends 15 minutes after the build's start."})
 	InputsUndecodable = condition(byHosts, api.Hint, "inputs_undecodable", Condition{ // a warning if many players send them
 		Title: "Players send inputs or requests that do not fit the game's types", Runbook: "LimpetHandlersFail",
 		diagnosed: true, byBuild: true,

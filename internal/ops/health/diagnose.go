@@ -8,7 +8,6 @@ import (
 
 	"github.com/limpet-games/limpet/internal/cluster/history"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/ops/judge"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
 )
 
@@ -36,12 +35,8 @@ func (d *diagnosis) check(l *Findings, cfg *Config, m *meter) {
 		d.at = at
 		s := newSurvey(cfg.Rooms, u)
 		d.sample(l, s, m)
-		var build *api.NewBuild
-		if cfg.NewBuild != nil {
-			build = cfg.NewBuild()
-		}
-		d.handlers.add(at, cfg.Calls, s.kinds)
-		d.found = append(d.found, d.handlers.problems(l.node, build)...)
+		d.handlers.add(at, cfg.Calls)
+		d.found = append(d.found, d.handlers.problems(l.node)...)
 		d.baseline = d.handlers.Baseline()
 	}
 	for _, p := range d.found {
@@ -136,7 +131,7 @@ func (m *meter) failingRooms(node string) (p api.Problem, found bool) {
 }
 
 // newBuildFor is how long after the start of a build a problem is attributed to it.
-const newBuildFor = judge.NewFor
+const newBuildFor = 15 * time.Minute
 
 // markNewBuild marks the problems that a build can cause and that began shortly after b, which may be nil.
 func markNewBuild(found []api.Problem, b *api.NewBuild) {

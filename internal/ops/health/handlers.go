@@ -18,30 +18,21 @@ const (
 // handlerWatch turns the findings of package judge into problems.
 type handlerWatch struct {
 	*judge.Watch
-	began, last time.Time     // of the samples
-	calls       [][]api.Calls // the last callSamples, oldest first
+	began time.Time     // the first sample
+	calls [][]api.Calls // the last callSamples, oldest first
 }
 
-func (w *handlerWatch) add(now time.Time, stats *callstats.Stats, kinds kindTable) {
+func (w *handlerWatch) add(now time.Time, stats *callstats.Stats) {
 	if w.Watch == nil {
 		w.Watch = judge.NewWatch(judge.NewTable(stats.Inherited))
-		w.began, w.last, w.calls = now, now, [][]api.Calls{nil}
+		w.began, w.calls = now, [][]api.Calls{nil}
 	}
-	for name, k := range kinds {
-		stats.AddLoad(name, k.Rooms+k.Members, int(now.Unix()-w.last.Unix()))
-	}
-	w.last, w.calls = now, append(w.calls[max(0, len(w.calls)-callSamples):], stats.Read())
+	w.calls = append(w.calls[max(0, len(w.calls)-callSamples):], stats.Read())
 	w.Add(now.Sub(w.began), stats.Counts())
 }
 
-// problems returns the findings, and hints at the errors and the undecodable data that are none. b may be nil.
-func (w *handlerWatch) problems(node string, b *api.NewBuild) (found []api.Problem) {
-	stage := judge.Fresh
-	if b == nil || w.last.Sub(b.Since) > judge.NewFor {
-		stage = judge.Established
-	} else if w.last.Sub(w.began) >= judge.SettleTime {
-		stage = judge.Settled
-	}
+// problems returns the findings, and hints at the errors and the undecodable data that are none.
+func (w *handlerWatch) problems(node string) (found []api.Problem) {
 	details := map[string][]string{}
 	report := func(condition *Condition, s api.Severity, c api.Count, text string) {
 		if !hasCode(found, condition.Code) {
@@ -61,7 +52,7 @@ func (w *handlerWatch) problems(node string, b *api.NewBuild) (found []api.Probl
 		p.Detail = firstOf(details[p.Code])
 	}
 	recent := w.Recent()
-	for _, f := range w.Judge(stage) {
+	for _, f := range w.Judge() {
 		condition, severity := classify(recent[f.Topic])
 		report(condition, severity, recent[f.Topic], f.Text)
 		delete(recent, f.Topic)
@@ -75,22 +66,17 @@ func (w *handlerWatch) problems(node string, b *api.NewBuild) (found []api.Probl
 }
 
 // hints has the events that are worth knowing in any number.
-var hints = map[api.EventType]*Condition{api.Errors: HandlerErrors, api.Undecodable: InputsUndecodable, api.Misfit: InputsUndecodable}
+var hints = map[api.EventType]*Condition{api.Errors: HandlerErrors, api.Undecodable: InputsUndecodable}
 
 // classify returns how the finding about a count is reported.
 func classify(c api.Count) (*Condition, api.Severity) {
-	switch c.Event {
-	case api.Errors:
-		if c.Share() >= criticalShare {
-			return HandlersFail, api.Critical
-		}
-		return HandlersFail, api.Warning
-	case api.Undecodable:
+	switch {
+	case c.Event == api.Undecodable:
 		return InputsUndecodable, api.Warning
-	case api.Sent, api.Logged:
-		return BehaviorChanged, api.Warning
+	case c.Share() >= criticalShare:
+		return HandlersFail, api.Critical
 	}
-	return BehaviorChanged, api.Critical
+	return HandlersFail, api.Warning
 }
 
 // nameSlowest adds to the problems of slow code which handler is slow.

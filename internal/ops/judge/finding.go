@@ -1,12 +1,13 @@
 package judge
 
 import (
+	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/wire"
 )
 
 // Finding is one thing that speaks against a build.
@@ -15,48 +16,39 @@ type Finding struct {
 	Text string // names the kind and the cause; what players may have written is quoted
 }
 
-// New returns a finding about a kind, or about a whole host if kind is empty.
+// New returns a finding about a kind, or about HTTP routes if kind is empty.
 func New(e api.EventType, kind, text string) Finding {
 	return Finding{api.Topic{Kind: kind, Event: e}, text}
 }
 
-var word = regexp.MustCompile(`[\pL\pN_.-]+`)
+// Name returns the name by which an operator accepts a finding: EVENT:KIND, or EVENT:http for routes. It is the same on all hosts
+// and in every attempt.
+func Name(t api.Topic) string { return string(t.Event) + ":" + cmp.Or(t.Kind, "http") }
 
-// Name returns the name by which an operator accepts a finding: EVENT, EVENT:KIND or EVENT:KIND/HANDLER. It is the same on
-// all hosts and in every attempt.
-func Name(t api.Topic) string {
-	path := strings.Trim(t.Kind+"/"+strings.Join(word.FindAllString(t.Of, -1), "-"), "/")
-	return strings.TrimSuffix(string(t.Event)+":"+path, ":")
-}
-
-// acceptable lists the events of findings. Only releases before 0.13.0 find api.Misfit, but scripts may still accept it.
-var acceptable = []api.EventType{
-	api.Errors, api.Undecodable, api.TransferFailed, api.MessageFailed, api.Slow, api.Memory, api.Goroutines,
-	api.Refused, api.Kicked, api.Closed, api.Misfit, api.Sent, api.Logged, api.Retired, api.Expired,
-}
+// acceptable lists the events of findings.
+var acceptable = []api.EventType{api.Lost, api.Retired, api.Expired, api.Errors, api.Undecodable, api.Slow}
 
 // CheckName returns an error if no finding can have a name.
 func CheckName(name string) error {
-	before, kind, _ := strings.Cut(name, ":")
-	event := api.EventType(before)
-	ofHost := event == api.Memory || event == api.Goroutines
+	event, kind, _ := strings.Cut(name, ":")
 	switch {
-	case !slices.Contains(acceptable, event):
+	case !slices.Contains(acceptable, api.EventType(event)):
 		return fmt.Errorf("%q: want a finding such as retired:KIND, which begins with one of %v", name, acceptable)
-	case ofHost && name != before:
-		return fmt.Errorf("%q: want %s, without a kind", name, event)
-	case !ofHost && kind == "":
+	case wire.CheckKind(kind) != nil:
 		return fmt.Errorf("%q: want %s:KIND", name, event)
 	}
 	return nil
 }
 
-// Accepted holds the names of the findings that the operator intends. EVENT:KIND covers all handlers of the kind.
+// Accepted holds the names of the findings that the operator intends.
 type Accepted []string
 
 // Has reports whether findings about a topic are accepted.
-func (a Accepted) Has(t api.Topic) bool {
-	return slices.Contains(a, Name(t)) || slices.Contains(a, Name(api.Topic{Kind: t.Kind, Event: t.Event}))
+func (a Accepted) Has(t api.Topic) bool { return slices.Contains(a, Name(t)) }
+
+// HasAny reports whether an event is accepted in some kind.
+func (a Accepted) HasAny(e api.EventType) bool {
+	return slices.ContainsFunc(a, func(name string) bool { return strings.HasPrefix(name, string(e)+":") })
 }
 
 // Check returns an error with the findings that are not accepted, or nil. [Names] finds them in it.

@@ -29,7 +29,6 @@ func sum(a, b api.Count, sign int64) api.Count {
 	a.Events += sign * b.Events
 	a.Repeats += sign * b.Repeats
 	a.Others += sign * b.Others
-	a.Seconds += sign * b.Seconds
 	a.Text = cmp.Or(a.Text, b.Text)
 	return a
 }

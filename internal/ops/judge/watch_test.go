@@ -33,7 +33,7 @@ type game struct {
 func newGame(seed int) *game {
 	g := &game{Rand: rand.New(rand.NewPCG(uint64(seed), 0))}
 	g.players = int(g.between(1, 60))
-	for _, e := range []api.EventType{api.Errors, api.Undecodable, api.Refused, api.Kicked, api.Closed, api.TransferFailed, api.Sent, api.Logged} {
+	for _, e := range []api.EventType{api.Errors, api.Undecodable} {
 		g.habits = append(g.habits, habit{e, g.between(0.01, 3), g.between(0.001, 1)})
 	}
 	g.habits[1].share /= 20 // a fifth of undecodable inputs is a finding with any build
@@ -48,13 +48,8 @@ func (g *game) play(d time.Duration, read func(time.Duration, []api.Count)) []ap
 	var stats callstats.Stats
 	players := max(1, int(float64(g.players)*g.between(0.5, 2))) // rooms move, and players come and go
 	for age := period; age <= d; age += period {
-		stats.AddLoad("reef", players+1, int(period.Seconds()))
 		for _, h := range g.habits {
-			topic := api.Topic{Kind: "reef", Event: h.event}
-			if h.event == api.TransferFailed {
-				topic.Of = "duel"
-			}
-			t := stats.Tally(topic)
+			t := stats.Tally(api.Topic{Kind: "reef", Event: h.event})
 			for range int(h.occasions*float64(players)*g.ExpFloat64() + g.Float64()) {
 				who := int(float64(players) * g.Float64() * g.Float64())
 				if g.Float64() >= math.Pow(h.share, 0.8+0.1*float64(who%5)) {
@@ -62,14 +57,17 @@ func (g *game) play(d time.Duration, read func(time.Duration, []api.Count)) []ap
 					continue
 				}
 				for again := true; again; again = g.IntN(3) == 0 {
-					t.AddEvents(strconv.Itoa(who), 1)
+					t.Add(strconv.Itoa(who), "")
 				}
 				if g.pest > 0 {
-					t.AddEvents("pest", 1)
+					t.Add("pest", "")
 				}
 			}
+			if g.pest > 0 {
+				t.AddOthers(1) // otherwise one player can show that a handler no longer works at all
+			}
 			for range int(g.pest) {
-				t.AddEvents("pest", 1)
+				t.Add("pest", "")
 			}
 		}
 		if read != nil {
@@ -84,13 +82,9 @@ func (g *game) rollout(change func()) (found []Finding) {
 	w := NewWatch(NewTable(g.play(time.Duration(g.between(1, 6)*float64(time.Minute)), nil)))
 	change()
 	g.play(95*time.Second, func(age time.Duration, counts []api.Count) {
-		stage := Fresh
-		if age >= SettleTime {
-			stage = Settled
-		}
 		w.Add(age, counts)
 		if found == nil {
-			found = w.Judge(stage)
+			found = w.Judge()
 		}
 	})
 	return found
@@ -113,10 +107,9 @@ func TestUnchangedBuildsAreNotHalted(t *testing.T) {
 	}
 }
 
-func TestOnePlayerChangesNoBehavior(t *testing.T) {
+func TestOnePlayerHaltsNoRollout(t *testing.T) {
 	for seed := range 200 {
 		g := newGame(seed)
-		g.habits = g.habits[1:] // one player can show that a handler no longer works at all
 		if found := g.rollout(func() { g.pest = g.between(1, 200) }); found != nil {
 			t.Error(seed, found)
 		}
@@ -129,15 +122,7 @@ func TestBadBuildsAreHalted(t *testing.T) {
 		g.players = 12 + seed/3
 		h := &g.habits[seed%len(g.habits)]
 		h.occasions, h.share = max(h.occasions, 0.5), min(h.share, 0.05)
-		if h.event == api.Kicked || h.event == api.Closed {
-			h.share = 0
-		}
-		found := g.rollout(func() {
-			h.share = 1
-			if h.event == api.Sent || h.event == api.Logged {
-				h.occasions = 100
-			}
-		})
+		found := g.rollout(func() { h.share = 1 })
 		if len(found) != 1 || found[0].Event != h.event {
 			t.Errorf("seed %d: got %v, want a finding about %s", seed, found, h.event)
 		}
@@ -148,19 +133,16 @@ func TestAcceptingOneFindingKeepsTheOthers(t *testing.T) {
 	found := []Finding{
 		{Topic: api.Handler{Kind: "shop", Name: "request", Type: "Sell"}.Topic(api.Errors)},
 		{Topic: api.Handler{Name: "http", Type: "GET /items/{id}"}.Topic(api.Errors)},
-		New(api.Memory, "", ""), New(api.Retired, "shop", ""), New(api.Retired, "shop2", ""),
+		New(api.Lost, "shop", ""), New(api.Retired, "shop", ""), New(api.Retired, "shop2", ""),
 	}
-	all := []string{"errors:http-GET-items-id", "errors:shop/request-Sell", "memory", "retired:shop", "retired:shop2"}
+	all := []string{"errors:http", "errors:shop", "lost:shop", "retired:shop", "retired:shop2"}
 	for i, name := range all {
 		got := Names(fmt.Errorf("halted: %w", Accepted{name}.Check(found...)))
 		if want := slices.Delete(slices.Clone(all), i, i+1); !slices.Equal(got, want) || CheckName(name) != nil {
 			t.Errorf("with %s: got %v, want %v", name, got, want)
 		}
 	}
-	if err := (Accepted{"errors:shop"}).Check(found[0]); err != nil {
-		t.Errorf("a kind does not cover its handlers: %v", err)
-	}
-	for _, name := range []string{"shop", "retired", "retired:", "memory:shop", "failed:shop"} {
+	for _, name := range []string{"shop", "retired", "retired:", "errors:shop/request-Sell", "failed:shop"} {
 		if CheckName(name) == nil {
 			t.Errorf("%q is a valid name", name)
 		}
@@ -168,31 +150,10 @@ func TestAcceptingOneFindingKeepsTheOthers(t *testing.T) {
 }
 
 func TestOneEarlierFailureDoesNotExcuseAll(t *testing.T) {
-	for _, event := range []api.EventType{api.Errors, api.MessageFailed} {
-		topic := api.Topic{Kind: "shop", Event: event, Of: "bank"}
-		past := NewTable([]api.Count{{Topic: topic, Events: 1, Others: 500}})
-		w := NewWatch(past)
-		w.Add(SettleTime, []api.Count{{Topic: topic, Events: 20, Repeats: 19}})
-		if found := w.Judge(Fresh, past); len(found) != 1 {
-			t.Errorf("%s: found %v", event, found)
-		}
-	}
-}
-
-func TestACanaryThatClosesItsFewRoomsIsHalted(t *testing.T) {
-	topic := api.Topic{Kind: "profile", Event: api.Closed}
-	for name, c := range map[string]struct {
-		rooms, closedBefore int64
-		findings            int
-	}{
-		"the kind never closed":    {4, 0, 1},
-		"the kind closes at times": {4, 100, 0},
-		"two players":              {2, 0, 0},
-	} {
-		w := NewWatch(NewTable([]api.Count{{Topic: topic, Events: c.closedBefore, Others: 1000}}))
-		w.Add(SettleTime, []api.Count{{Topic: topic, Events: 2 * c.rooms, Repeats: c.rooms}})
-		if found := w.Judge(Settled); len(found) != c.findings {
-			t.Errorf("%s: found %v", name, found)
-		}
+	topic := api.Topic{Kind: "shop", Event: api.Errors, Of: "request Buy"}
+	w := NewWatch(NewTable([]api.Count{{Topic: topic, Events: 1, Others: 500}}))
+	w.Add(period, []api.Count{{Topic: topic, Events: 20, Repeats: 19}})
+	if found := w.Judge(); len(found) != 1 {
+		t.Errorf("found %v", found)
 	}
 }

@@ -25,7 +25,7 @@ func TestOnlyNewFaultsCount(t *testing.T) {
 		{loses("State.A"), broken, Policy{}, `"State.A" has data in 1 room`},
 		{loses("State.A", "State.B"), loses("State.A"), Policy{}, `lose stored data: kind p: "State.B"`},
 		{loses("State.A", "State.B"), whole, Policy{}, `this build; kind p: "State.B"`},
-		{loses("State.A"), whole, Policy{RollsBack: true}, ""},
+		{loses("State.A"), whole, Policy{RollsBack: true}, `"State.A" has data in 1 room`},
 	} {
 		var f Findings
 		f.Add(tt.next, tt.current)

@@ -18,9 +18,10 @@ import (
 //
 // Lost names the data that the build has no place for, as Kind.Obsolete accepts it:
 //
-//   - "State.Players.Gold" is a field. The path has the saved names, without map keys and indexes.
+//   - "State.Players.Gold" is a field that is gone, or whose new type would round it. The path has the saved names, without map keys and indexes.
 //   - "State.Slots[3:]" is the end of an array that has become shorter.
 //   - "State.Pet.(mygame/game.Dog)" is a value in an interface, whose type the build lacks.
+//   - "constant Sword" is a saved value of one of Kind.Constants, which would mean something else.
 //   - "State" is the whole state, if the handler has no State method or the durability is None, or if Upgrade never decodes it.
 //   - "message Credit" is a message that has no route.
 //   - "task survey" is a pending task that has no function.
@@ -34,6 +35,7 @@ type Room struct {
 	Version uint32      `json:"state_version"`
 	Bytes   int         `json:"bytes"`
 	Entries int         `json:"journal_entries,omitempty"`
+	Recent  bool        `json:"-"` // the build that has run last has saved it, so it has worked there
 
 	Expiry *loss.Expiry `json:"expiry,omitempty"`
 }
@@ -84,3 +86,6 @@ func eachRoom(r io.Reader, visit func(Room) error) error {
 		}
 	}
 }
+
+// OnlyChanged is the setting with which deploys run that command. It is a variable, because earlier builds lack the flag.
+const OnlyChanged = "LIMPET_ONLY_CHANGED=true"

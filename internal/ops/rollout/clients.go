@@ -26,11 +26,11 @@ func (r *run) rejections(ctx context.Context, hosts []api.NodeReport) (found []j
 	for _, n := range hosts {
 		plan := r.plans[n.Name]
 		for _, x := range plan.Rejections {
-			f := judge.Finding{Topic: api.Topic{Kind: x.Kind, Event: api.Undecodable, Of: x.Name}, Text: describeRejection(x)}
+			f := judge.New(api.Undecodable, x.Kind, describeRejection(x))
 			calls := callsOf(plan.Vitals, x.Handler)
 			inUse := calls > 0
 			if x.Name == api.SharedState {
-				inUse = hasMembers(plan.Vitals, x.Kind)
+				inUse = plan.Vitals.Kind(x.Kind).Members > 0
 			}
 			if !inUse || r.Accept.Has(f.Topic) || slices.Contains(found, f) {
 				continue
@@ -56,11 +56,6 @@ func callsOf(v *api.Vitals, h api.Handler) int64 {
 	return c.Events + c.Others
 }
 
-// hasMembers reports whether a host's rooms of a kind have members. v may be nil.
-func hasMembers(v *api.Vitals, kind string) bool {
-	return v != nil && slices.ContainsFunc(v.Kinds, func(k api.KindVitals) bool { return k.Kind == kind && k.Members > 0 })
-}
-
 // keepName says how a renamed field stays the same for the store and for clients.
 const keepName = `If it is renamed, give it its old name in the tag json:"OLD,renamed"`
 
@@ -76,8 +71,13 @@ func describeRejection(x api.Rejection) string {
 	return fmt.Sprintf("%s. %s. If it is not, add to the kind: Obsolete: []string{%q}", x.Text, keepName, x.Obsolete)
 }
 
-// checkFindings returns an error with the findings that the operator has not accepted, or nil.
+// checkFindings reports the accepted findings, once each, and returns the others as an error.
 func (r *run) checkFindings(found []judge.Finding) error {
+	for _, f := range found {
+		if r.Accept.Has(f.Topic) && r.isNews(judge.Name(f.Topic)) {
+			r.report.linef("accepted: %s", f)
+		}
+	}
 	err := r.Accept.Check(found...)
 	if slices.ContainsFunc(judge.Names(err), judge.RejectsClients) {
 		return fmt.Errorf("%w\n%s", err, clientsAdvice)

@@ -17,7 +17,8 @@ type Cluster struct {
 	// RestartGateway, if it is set, takes the place of the gateways' restarts in place.
 	RestartGateway RestartFunc
 
-	kept bool // a node has kept its previous build
+	noTrials bool     // see planWithoutTrial
+	onTrial  []string // the nodes that await a verdict
 }
 
 // A RestartFunc ends a node's process, and starts the installed program.
@@ -31,41 +32,81 @@ func (c *Cluster) prepare(ctx context.Context, r *run) (hosts, gateways []api.No
 }
 
 func (c *Cluster) planNode(ctx context.Context, r *run, name string) (api.RestartState, error) {
-	return r.order(ctx, name, api.RestartOrder{DryRun: true, Undo: r.undo})
-}
-
-func (c *Cluster) upgrade(ctx context.Context, r *run, name string, order api.RestartOrder) (api.RestartState, error) {
-	plan := r.plans[name]
-	if onTrial(plan) {
-		order.Rollout = r.id
-	}
-	// The build of a rollout that halted is no build to go back to.
-	if last := plan.Change; changes(plan) && last != nil && !last.Undone {
-		peers := r.cluster.Hosts
-		if len(namedNodes(peers, []string{name})) == 0 {
-			peers = r.cluster.Gateways
-		}
-		order.KeepOlder = last.Halt != nil || slices.ContainsFunc(peers, func(n api.NodeReport) bool { return n.Build == last.From })
-	}
-	s, err := r.restart(ctx, name, order)
-	changed := s.Change != nil && !s.Change.Undone
-	if err == nil && changed && onTrial(plan) {
-		c.kept = true
+	order := api.RestartOrder{DryRun: true, Undo: r.undo, Trial: !r.undo && !c.noTrials}
+	s, err := r.order(ctx, name, order)
+	if err != nil && order.Trial {
+		return c.planWithoutTrial(ctx, r, name)
 	}
 	return s, err
 }
 
-// conclude leaves the nodes as they are after a halt.
-func (c *Cluster) conclude(_ context.Context, r *run, restarted []api.NodeReport, err error) error {
-	if halt, ok := errors.AsType[*haltError](err); ok {
-		back := "reinstall the previous build and run limpet rollout again"
-		if c.kept {
-			back = "run limpet rollout --undo"
+func (c *Cluster) upgrade(ctx context.Context, r *run, name string, order api.RestartOrder) (api.RestartState, error) {
+	plan := r.plans[name]
+	order.Rollout, order.Trial = r.id, !c.noTrials && !plan.Irreversible
+	// The build of an unfinished rollout is no build to go back to.
+	if last := plan.Change; changes(plan) && last != nil && !last.Undone && last.From != last.To {
+		peers := r.cluster.Hosts
+		if len(namedNodes(peers, []string{name})) == 0 {
+			peers = r.cluster.Gateways
 		}
-		return fmt.Errorf("halted at %s, after %d of %d nodes: %w\nto roll back, %s", halt.node, halt.done, halt.of, halt.cause, back)
+		order.KeepOlder = slices.ContainsFunc(peers, func(n api.NodeReport) bool { return n.Build == last.From })
 	}
-	if err == nil && !r.DryRun {
+	s, err := r.restart(ctx, name, order)
+	if err == nil && s.Change != nil && s.Change.OnTrial {
+		c.onTrial = append(c.onTrial, name)
+	}
+	return s, err
+}
+
+// conclude gives the nodes their verdicts, and rolls them back after a halt.
+func (c *Cluster) conclude(ctx context.Context, r *run, restarted []api.NodeReport, err error) error {
+	if r.DryRun || ctx.Err() != nil {
+		return err
+	}
+	if err == nil {
+		err = c.pass(ctx, r)
+	}
+	if err == nil {
 		r.report.linef("rolled out: %s", nodeNames(restarted))
+		return nil
 	}
-	return err
+	c.refuseInstalled(ctx, r) // first, so that no crash during the rollback starts that build
+	halt, halted := errors.AsType[*haltError](err)
+	if !halted {
+		return err
+	}
+	err = fmt.Errorf("halted at %s, after %d of %d nodes: %w", halt.node, halt.done, halt.of, halt.cause)
+	r.report.linef("halted at %s: rolling back", halt.node)
+	r.undo, r.halted = true, true
+	return errors.Join(err, c.undo(ctx, r))
+}
+
+// pass ends the nodes' trials.
+func (c *Cluster) pass(ctx context.Context, r *run) error {
+	for _, name := range c.onTrial {
+		_, err := r.awaitServing(ctx, name)
+		if err == nil {
+			_, err = admin.Verdict.Call(ctx, r.client, api.VerdictRequest{Host: name, Verdict: api.Verdict{Passed: true}})
+		}
+		if err != nil {
+			return &haltError{node: name, cause: err, done: len(c.onTrial), of: len(c.onTrial)}
+		}
+	}
+	return nil
+}
+
+// refuseInstalled keeps the installed build from starting on the nodes that do not run it.
+func (c *Cluster) refuseInstalled(ctx context.Context, r *run) {
+	if len(r.plans) == 0 { // no build was judged
+		return
+	}
+	var unsafe []api.NodeReport
+	for _, n := range namedNodes(slices.Concat(r.cluster.Hosts, r.cluster.Gateways), c.Nodes) {
+		if _, err := admin.Verdict.Call(ctx, r.client, api.VerdictRequest{Host: n.Name}); err != nil {
+			unsafe = append(unsafe, n)
+		}
+	}
+	if len(unsafe) > 0 {
+		r.report.linef("warning: the next start of %s may run the installed build: replace it", nodeNames(unsafe))
+	}
 }

@@ -47,14 +47,17 @@ func (c *Cluster) undo(ctx context.Context, r *run) error {
 		nodes = append(nodes, changedNode{n, s.Change})
 	}
 	back, stuck, last := lastRollout(nodes)
-	if last == nil {
+	switch {
+	case r.halted && (last == nil || last.Rollout != r.id): // an earlier rollout stays
+		return leftBehind(r.changedNodes(nodes), silent)
+	case last == nil:
 		return errors.Join(errors.New("no node has kept a previous build: "+byHand), leftBehind(nil, silent))
 	}
 	if err := r.checkEarlyStarts(ctx, nodes, last); err != nil {
 		return err
 	}
 	if len(back) == 0 {
-		if len(stuck) == 0 {
+		if len(stuck) == 0 && !r.halted {
 			r.report.linef("nothing to undo: the rollout of build %s has been undone", last.To)
 		}
 		return leftBehind(stuck, silent)
@@ -62,7 +65,8 @@ func (c *Cluster) undo(ctx context.Context, r *run) error {
 	if err := r.checkLatest(ctx, back, silent); err != nil {
 		return err
 	}
-	if err := r.plan(ctx, back); err != nil || r.DryRun {
+	planErr := r.plan(ctx, back)
+	if err := errors.Join(r.refusal, planErr); err != nil || r.DryRun {
 		return errors.Join(err, leftBehind(stuck, silent))
 	}
 	failed := r.returnAll(ctx, back)
@@ -72,7 +76,7 @@ func (c *Cluster) undo(ctx context.Context, r *run) error {
 	if slices.ContainsFunc(back, func(n api.NodeReport) bool { return n.Role != "gateway" }) {
 		r.settle(ctx, all.Hosts, undoneBuilds(nodes, back))
 	}
-	r.report.linef("build %s is still installed: replace it before the next rollout or restart in place", last.To)
+	r.report.linef("build %s is still installed, but only a rollout or a restart in place runs it", last.To)
 	if err := errors.Join(failed, leftBehind(stuck, silent)); err != nil {
 		return err
 	}
@@ -80,15 +84,25 @@ func (c *Cluster) undo(ctx context.Context, r *run) error {
 	return nil
 }
 
+// changedNodes returns the nodes that run another build than before the rollout.
+func (r *run) changedNodes(nodes []changedNode) (changed []api.NodeReport) {
+	for _, n := range nodes {
+		if plan := r.plans[n.Name]; changes(plan) && !plan.Rebuilt && n.Build == plan.Next.Build {
+			changed = append(changed, n.NodeReport)
+		}
+	}
+	return changed
+}
+
 // checkLatest returns an error if a later rollout than that of the nodes in back may have reached only silent nodes, as when
 // it has crashed its canary. An undo would then take the others away from the good build.
 func (r *run) checkLatest(ctx context.Context, back []api.NodeReport, silent []string) error {
-	if len(silent) == 0 || r.Force {
+	if len(silent) == 0 || r.Force || r.halted {
 		return nil
 	}
 	for _, n := range back {
 		plan, err := r.order(ctx, n.Name, api.RestartOrder{DryRun: true})
-		if err != nil || plan.Change == nil || haltOf(plan) != nil {
+		if err != nil || plan.Change == nil {
 			continue
 		}
 		if changes(plan) && plan.Next.Build != plan.Change.From {
@@ -102,7 +116,7 @@ func (r *run) checkLatest(ctx context.Context, back []api.NodeReport, silent []s
 // checkEarlyStarts returns an error if a node has started with a build that is installed on its peers, but that no rollout
 // has brought to any, as when it crashes before its turn. The last recorded change is then not the one to undo.
 func (r *run) checkEarlyStarts(ctx context.Context, nodes []changedNode, last *api.BuildChange) error {
-	if r.Force {
+	if r.Force || r.halted {
 		return nil
 	}
 	for _, peer := range nodes {
@@ -229,7 +243,7 @@ func (r *run) returnAll(ctx context.Context, nodes []api.NodeReport) (failed err
 			continue
 		}
 		r.reportReturn(n.Name, s)
-		if s.Failures.Loads > int64(r.Tolerate) && !r.Force {
+		if s.Failures.Loads > int64(r.Tolerate) && !r.Force && !r.halted {
 			return errors.Join(failed, unreadableError{fmt.Errorf("halted at %s, after %d of %d nodes: build %s cannot load %d rooms "+
 				"that the newer build has saved\nroll out a build with a fix, or continue with --tolerate or --force",
 				n.Name, i+1, len(nodes), s.Build, s.Failures.Loads)})
@@ -244,8 +258,9 @@ func (r *run) returnAll(ctx context.Context, nodes []api.NodeReport) (failed err
 // returnNode restarts a node with its previous build. If the node crashes on the way, it starts with either build, so it
 // may need a second order.
 func (r *run) returnNode(ctx context.Context, name string) (s api.RestartState, err error) {
+	order := api.RestartOrder{Undo: true, Force: r.forces(name), Accept: r.Accept, AcceptBuild: r.acceptedBuild(name)}
 	for range 2 {
-		if s, err = r.restart(ctx, name, api.RestartOrder{Undo: true, Force: r.forces(name)}); err != nil {
+		if s, err = r.restart(ctx, name, order); err != nil {
 			var silent error
 			if s, silent = r.awaitServing(ctx, name); silent != nil {
 				return s, err

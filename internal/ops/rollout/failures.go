@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -25,12 +26,12 @@ func (r *run) failing(name string, s api.RestartState) error {
 		return nil
 	}
 	var causes []string
-	for _, c := range judge.NewTable(s.Vitals.AllCounts()).Sorted() {
+	for _, c := range judge.NewTable(cmp.Or(s.Vitals, new(api.Vitals)).Counts).Sorted() {
 		if c.Event == api.RoomFailed {
 			causes = append(causes, fmt.Sprintf("%s of kind %s %s: %q", counted(int(c.Events), "room"), c.Kind, c.Of, c.Text))
 		}
 	}
-	if causes != nil { // release 0.10.0 reports none
+	if causes != nil {
 		return fmt.Errorf("build %s is failing: %s", s.Build, strings.Join(causes, "; "))
 	}
 	return fmt.Errorf("build %s is failing: %d rooms did not load or start, %d failed in room code, %d callbacks "+
@@ -40,7 +41,7 @@ func (r *run) failing(name string, s api.RestartState) error {
 // lonePanics counts the panics that say nothing about a build: those in the actions of one or two players, who may have
 // found an old bug. That is no excuse if the handler used to work, and has not worked once with the new build.
 func (r *run) lonePanics(v *api.Vitals) (n int64) {
-	othersHadTime := v.Age() >= min(judge.SettleTime, r.Canary)
+	othersHadTime := v.Age() >= min(settleTime, r.Canary)
 	for _, c := range v.Counts {
 		if c.Event != api.Panicked || c.Events-c.Repeats >= judge.SeveralPlayers {
 			continue
@@ -68,7 +69,7 @@ func (r *run) usedToWork(calls api.Topic) bool {
 func (r *run) usualFailures(name string) float64 {
 	var own, failures, seconds float64
 	for _, n := range r.cluster.Hosts {
-		if plan := r.plans[n.Name]; changes(plan) && haltOf(plan) == nil {
+		if plan := r.plans[n.Name]; changes(plan) {
 			count, up := float64(plan.Failures.Total()), max(1, float64(n.UpMS)/1000)
 			if failures, seconds = failures+count, seconds+up; n.Name == name {
 				own = count / up

@@ -54,37 +54,32 @@ func (r *run) watch(ctx context.Context, name string, s api.RestartState, reason
 		if err := wait(ctx, restartPoll); err != nil {
 			return s, err
 		}
-		if s, err = r.nextState(ctx, name, s); err != nil {
+		if s, err = r.nextState(ctx, name, s.Node); err != nil {
 			return s, err
 		}
 	}
 }
 
-// nextState returns the current state of the process whose state was last. A busy machine can hide a node from the
-// others for a moment, which says nothing about its build.
-func (r *run) nextState(ctx context.Context, name string, last api.RestartState) (api.RestartState, error) {
+// nextState returns the current state of a host, or an error if it is no longer the process with a node's ID. A busy machine
+// can hide a node from the others for a moment, which says nothing about its build.
+func (r *run) nextState(ctx context.Context, name, node string) (api.RestartState, error) {
 	s, err := r.state(ctx, name)
-	if err == nil {
-		return s, nil
+	if err != nil {
+		s, err = r.awaitServing(ctx, name)
 	}
-	if s, err = r.awaitServing(ctx, name); err != nil {
+	switch {
+	case err != nil:
 		return s, fmt.Errorf("%s is unreachable: %w", name, err)
-	}
-	if s.Node != last.Node {
-		return s, errCrashed(name)
+	case s.Node != node:
+		return s, fmt.Errorf("%s has crashed with the new build (see its log)", name)
 	}
 	return s, nil
 }
 
-func errCrashed(name string) error {
-	return fmt.Errorf("%s has crashed and restarted with the new build (see its log)", name)
-}
-
 // losing returns an error if a host's new build has no place for the stored data of more than the tolerated number of
-// rooms. It does not if the host's last good build had such rooms too, which would block every fix.
+// rooms. It does not if the host's previous build had such rooms too, which would block every fix.
 func (r *run) losing(plan, s api.RestartState) error {
-	goodBuildLostToo := plan.Failures.Lost > 0 && haltOf(plan) == nil
-	if s.Failures.Lost <= int64(r.Tolerate) || r.Force || goodBuildLostToo {
+	if s.Failures.Lost <= int64(r.Tolerate) || r.Force || r.Accept.HasAny(api.Lost) || plan.Failures.Lost > 0 {
 		return nil
 	}
 	return fmt.Errorf("build %s has no place for stored data of %d rooms: limpet data changes or the host's log names it, and "+

@@ -58,7 +58,7 @@ func (r *run) plan(ctx context.Context, hosts []api.NodeReport) error {
 			}
 		}
 	}
-	if r.Force {
+	if r.Force && !r.halted {
 		return nil
 	}
 	var reasons []error
@@ -70,7 +70,10 @@ func (r *run) plan(ctx context.Context, hosts []api.NodeReport) error {
 		reasons = append(reasons, fmt.Errorf("the new build cannot take over all rooms of %s (use --force to leave them out of service)",
 			strings.Join(refused, ", ")))
 	}
-	if len(oneWay) > 0 {
+	if r.halted {
+		return errors.Join(reasons...)
+	}
+	if len(oneWay) > 0 && !r.undo {
 		reasons = append(reasons, fmt.Errorf("rollback would be impossible for kind %s, which neither writes its previous state version nor is "+
 			"marked as one-way: implement Downgrade, or add OneWay: true to the kind", strings.Join(oneWay, ", ")))
 	}
@@ -80,9 +83,9 @@ func (r *run) plan(ctx context.Context, hosts []api.NodeReport) error {
 // retired returns a finding for each kind that a plan drops. A rollback may drop those without live rooms if its rehearsal has
 // looked for stored ones.
 func (r *run) retired(plan api.RestartState) (found []judge.Finding) {
-	spareUnused := r.undo && r.rehearsed
+	spareUnused := r.undo && (r.rehearsed || plan.Rehearsal != nil)
 	for _, kind := range plan.Gone {
-		if !spareUnused || slices.Contains(plan.Vitals.LiveKinds(), kind) {
+		if !spareUnused || plan.Vitals.Kind(kind).Rooms > 0 {
 			found = append(found, judge.New(api.Retired, kind,
 				fmt.Sprintf("build %s does not serve kind %s, whose rooms would be saved and left out of service", plan.Next.Build, kind)))
 		}
@@ -91,7 +94,7 @@ func (r *run) retired(plan api.RestartState) (found []judge.Finding) {
 }
 
 // forces reports whether a node must be forced to restart. The kinds that it drops have passed the checks of plan.
-func (r *run) forces(name string) bool { return r.Force || len(r.plans[name].Gone) > 0 }
+func (r *run) forces(name string) bool { return r.Force || r.halted || len(r.plans[name].Gone) > 0 }
 
 // planNode asks a node what a restart would change.
 func (r *run) planNode(ctx context.Context, name string) (api.RestartState, error) {

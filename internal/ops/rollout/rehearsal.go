@@ -4,11 +4,8 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"slices"
-	"strings"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/ops/judge"
 	"github.com/limpet-games/limpet/internal/ops/rehearsal"
 	"github.com/limpet-games/limpet/internal/state/loss"
 	"github.com/limpet-games/limpet/wire"
@@ -45,37 +42,22 @@ func (r Rehearsal) Run(ctx context.Context, p Policy, report Report) error {
 	broken := found.Broken
 	maps.DeleteFunc(broken, func(room, _ string) bool { return r.OnlyLosses || before.Broken[room] != "" })
 	findings := rehearsal.Findings{Expiries: found.Expiries}
-	if len(broken) > p.Tolerate {
-		if findings.Others, err = r.takeRetired(ctx, broken); err != nil {
+	var served api.Description
+	if len(broken) > 0 {
+		if served, err = r.Programs.Describe(ctx, r.To); err != nil {
 			return err
 		}
 	}
 	for room, why := range broken {
-		findings.Add(rehearsal.Room{Room: wire.RoomID(room), Error: why}, rehearsal.Room{OK: true})
+		if id := wire.RoomID(room); served.Kind(id.Kind()) == nil {
+			findings.AddRetired(id)
+		} else {
+			findings.Add(rehearsal.Room{Room: id, Error: why}, rehearsal.Room{OK: true})
+		}
 	}
 	for room, names := range found.Lost {
 		findings.Add(rehearsal.Room{Room: wire.RoomID(room), Lost: names}, rehearsal.Room{Lost: before.Lost[room]})
 	}
 	findings.Rooms = found.Rooms
 	return findings.Check(r.To.Name, rehearsal.Policy{Tolerate: p.Tolerate, Accept: p.Accept, RollsBack: r.RollsBack}, report)
-}
-
-// takeRetired removes from broken the rooms of the kinds that a build does not serve, and returns a finding for each such kind.
-func (r Rehearsal) takeRetired(ctx context.Context, broken map[string]string) (found []judge.Finding, err error) {
-	served, err := r.Programs.Describe(ctx, r.To)
-	if err != nil {
-		return nil, err
-	}
-	retired := map[string][]string{}
-	for room := range broken {
-		if kind, _, _ := strings.Cut(room, "/"); served.Kind(kind) == nil {
-			retired[kind] = append(retired[kind], room)
-			delete(broken, room)
-		}
-	}
-	for _, kind := range slices.Sorted(maps.Keys(retired)) {
-		found = append(found, judge.New(api.Retired, kind, fmt.Sprintf("build %s does not serve kind %s, whose stored rooms (%d, such as %s) "+
-			"would be out of service", r.To.Name, kind, len(retired[kind]), slices.Min(retired[kind]))))
-	}
-	return found, nil
 }

@@ -24,7 +24,7 @@ func (report Report) Restart(name string, s api.RestartState) {
 			report.linef("the new build no longer serves: %s", strings.Join(s.Gone, ", "))
 		}
 		if s.Rehearsal != nil && s.Rehearsal.State == api.RehearsalDue {
-			report.linef("the new build would first be rehearsed on the stored rooms, which limpet rollout --dry-run does now")
+			report.linef("that build is first rehearsed on the stored rooms")
 		}
 		return
 	}

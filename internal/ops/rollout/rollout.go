@@ -31,8 +31,8 @@ type Policy struct {
 
 	Within   time.Duration // for a node to restart, and again to get ready
 	WatchFor time.Duration // for which each node is monitored
-	Canary   time.Duration // of a trial; 0 means no canary
-	// ShortWhenQuiet shortens the trials after the first, and that one too if few players are connected.
+	Canary   time.Duration // for which the first host is watched; 0 means no canary
+	// ShortWhenQuiet shortens the canary's time alone if few players are connected.
 	// The whole rollout still lasts for Canary.
 	ShortWhenQuiet bool
 }
@@ -58,6 +58,7 @@ type run struct {
 	client *admin.Client
 	report Report
 	undo   bool                    // it is a rollback
+	halted bool                    // the rollback follows a halt, so nothing is asked
 	abort  context.CancelCauseFunc // interrupts a rollout; any goroutine may call it
 
 	id             string
@@ -105,19 +106,13 @@ func (r *run) roll(ctx context.Context) (restarted []api.NodeReport, err error) 
 	if r.DryRun {
 		return nil, nil
 	}
-	r.resumeTrials(hosts)
-	trials, err := r.newCanaries(ctx, hosts)
-	if err != nil {
-		return nil, err
-	}
+	t := r.newTrial(ctx, hosts)
 	for i, n := range hosts {
-		if at, err := r.rollHost(ctx, trials, n.Name); err != nil {
-			trials.recordHalt(ctx, at, err)
+		if at, err := t.rollHost(ctx, n.Name); err != nil {
 			return nil, &haltError{node: at, cause: err, done: i, of: len(hosts)}
 		}
 	}
-	if at, err := trials.awaitVerdict(ctx); err != nil {
-		trials.recordHalt(ctx, at, err)
+	if at, err := t.finish(ctx); err != nil {
 		return nil, &haltError{node: at, cause: err, done: len(hosts), of: len(hosts)}
 	}
 	if open := r.unconfirmed(ctx, hosts); len(open) > 0 {
@@ -129,7 +124,7 @@ func (r *run) roll(ctx context.Context) (restarted []api.NodeReport, err error) 
 			return nil, &haltError{node: n.Name, cause: err, done: i, of: len(gateways)}
 		}
 	}
-	trials.finish(ctx)
+	t.reportHealth(ctx)
 	return slices.Concat(hosts, gateways), nil
 }
 

@@ -24,7 +24,7 @@ func (s *Server) rollBack(ctx context.Context, r *run, cause error) error {
 	for _, h := range slices.Backward(s.begun) {
 		mayHaveSaved := h.Runs(s.To) || h.crashed.Load()
 		if mayHaveSaved && !h.reversible {
-			stuck = errors.Join(stuck, fmt.Errorf("%s: keeps build %s, because build %s cannot read its state versions: reload a build with a fix",
+			stuck = errors.Join(stuck, fmt.Errorf("%s: keeps build %s, because build %s cannot read its state versions: roll out a build with a fix",
 				h.Name(), s.To.Name, h.before.Name))
 		} else if err := h.Assign(h.before); err != nil {
 			stuck = errors.Join(stuck, err)

@@ -1,5 +1,5 @@
 // Package loss summarizes the stored data that a build has no place for, for the
-// reports of "limpet rehearse" and "reload".
+// reports of "limpet rehearse" and "rollout".
 package loss
 
 import (
@@ -20,6 +20,7 @@ type Tally struct {
 	Rooms int // that lose anything
 
 	names   map[name]count
+	kinds   map[string]bool
 	omitted bool
 }
 
@@ -36,9 +37,10 @@ func (t *Tally) Add(room string, lost []string) {
 		return
 	}
 	if t.Rooms++; t.names == nil {
-		t.names = map[name]count{}
+		t.names, t.kinds = map[name]count{}, map[string]bool{}
 	}
 	kind, _, _ := strings.Cut(room, "/")
+	t.kinds[kind] = true
 	for _, data := range lost {
 		c, known := t.names[name{kind, data}]
 		if !known && len(t.names) == maxNames {
@@ -48,6 +50,9 @@ func (t *Tally) Add(room string, lost []string) {
 		t.names[name{kind, data}] = count{c.rooms + 1, min(cmp.Or(c.example, room), room)}
 	}
 }
+
+// Kinds returns the kinds that would lose data, sorted.
+func (t *Tally) Kinds() []string { return slices.Sorted(maps.Keys(t.kinds)) }
 
 // String returns a line for each name, without a final newline.
 func (t *Tally) String() string {
@@ -74,8 +79,8 @@ func (t *Tally) Advice() string {
 	for n := range t.names {
 		byKind[n.kind] = append(byKind[n.kind], n.data)
 	}
-	lines := []string{"Keep the old name (a field's in a tag such as `json:\"Old,renamed\"`), or increase Kind.StateVersion and implement " +
-		"Upgrade. If the loss is intended, add the name to Kind.Obsolete:"}
+	lines := []string{"Keep the old name (a field's in a tag such as `json:\"Old,renamed\"`), type and constants, or increase " +
+		"Kind.StateVersion and implement Upgrade. If the loss is intended, add the name to Kind.Obsolete:"}
 	for _, kind := range slices.Sorted(maps.Keys(byKind)) {
 		slices.Sort(byKind[kind])
 		lines = append(lines, fmt.Sprintf("  Obsolete: %#v, // in kind %s", byKind[kind], kind))

@@ -1,7 +1,7 @@
 // Package installation knows how the game is installed, so that advice can name a command that works there.
 //
-// All texts in this module write commands as "limpet COMMAND". A server that runs a built game has no limpet, and under
-// serve, reload takes the place of rollout. Texts are reworded where they leave for an operator.
+// All texts in this module write commands as "limpet COMMAND". A server that runs a built game has no limpet.
+// Texts are reworded where they leave for an operator.
 package installation
 
 import (
@@ -57,22 +57,22 @@ func CommandFor(path string) string {
 	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
 }
 
-// quotedOrMention matches a string in double quotes, or else a word that ends in limpet, a command, and its first flag.
-var quotedOrMention = regexp.MustCompile(`"(?:[^"\\\n]|\\.)*"|([\w./-]*limpet) ([a-z][a-z-]*)( --[a-z-]+)?`)
+// quotedOrMention matches a string in double quotes, or else a word that ends in limpet, and a command.
+var quotedOrMention = regexp.MustCompile(`"(?:[^"\\\n]|\\.)*"|([\w./-]*limpet) ([a-z][a-z-]*)`)
 
-// Rewrite replaces each "limpet COMMAND" in text with the result of change, which also gets the flag that follows, if any.
+// Rewrite replaces each "limpet COMMAND" in text with the result of change.
 // What stands in double quotes may be a player's text, and stays as it is.
-func Rewrite(text string, change func(command, flag string) string) string {
+func Rewrite(text string, change func(command string) string) string {
 	if !strings.Contains(text, "limpet ") {
 		return text
 	}
 	return quotedOrMention.ReplaceAllStringFunc(text, func(match string) string {
 		parts := quotedOrMention.FindStringSubmatch(match)
-		program, command, flag := parts[1], parts[2], parts[3]
+		program, command := parts[1], parts[2]
 		if program != "limpet" {
 			return match
 		}
-		return change(command, strings.TrimSpace(flag)) + flag
+		return change(command)
 	})
 }
 
@@ -81,14 +81,10 @@ func (i Info) Reword(advice string) string {
 	if i.Command == "" {
 		return advice
 	}
-	return Rewrite(advice, func(command, flag string) string {
+	return Rewrite(advice, func(command string) string {
 		switch command {
 		case "new", "dev", "build", "vet", "types", "client", "load": // they run on the developer's machine
 			return "limpet " + command
-		case "rollout":
-			if i.Served && flag != "--confirm" {
-				command = "reload"
-			}
 		}
 		return i.Command + " " + command
 	})

@@ -13,8 +13,8 @@ func TestReword(t *testing.T) {
 	}{
 		{Info{}, "run limpet rollout --undo", "run limpet rollout --undo"},
 		{built, "run limpet rollout --undo", "run ./my-limpet rollout --undo"},
-		{served, "run limpet rollout --undo.", "run sudo reef reload --undo."},
-		{served, "(limpet rollout), `limpet ps`", "(sudo reef reload), `sudo reef ps`"},
+		{served, "run limpet rollout --undo.", "run sudo reef rollout --undo."},
+		{served, "(limpet rollout), `limpet ps`", "(sudo reef rollout), `sudo reef ps`"},
 		{served, "limpet rollout --confirm, limpet build", "sudo reef rollout --confirm, limpet build"},
 		{served, `Name: "a \" limpet ps": see limpet ps`, `Name: "a \" limpet ps": see sudo reef ps`},
 	} {

@@ -27,6 +27,9 @@ var program struct {
 	stamped string
 	commit  string
 	version string
+
+	hashOnce   sync.Once
+	executable string
 }
 
 // Stamp replaces the version in Go's build information, unless v is empty. It must be called before [Program].
@@ -76,7 +79,18 @@ func About() string {
 func Build() string { return gossiped(Program()) }
 
 // Executable returns the platform of this program, a dot and a hash of its executable, or "" if that is unreadable.
-func Executable() string { return executableIn(executable()) }
+func Executable() string {
+	program.hashOnce.Do(func() { program.executable = executableIn(executable()) })
+	return program.executable
+}
+
+// MainPackage returns the import path of this program's main package, or "" if it has none.
+func MainPackage() string {
+	if info, ok := debug.ReadBuildInfo(); ok && info.Path != "command-line-arguments" {
+		return info.Path
+	}
+	return ""
+}
 
 func executableIn(file string) string {
 	if hash := digest(file); hash != "" {

@@ -29,27 +29,15 @@ type Calls interface {
 	Returned(h Handler, typ string, err error)
 }
 
-// Observer is an optional interface of Calls, for what a game does on purpose.
+// Observer is an optional interface of Calls, which learns who has caused a failure.
 // Its methods are not called during a replay.
 type Observer interface {
 	// Serving reports the member, and Receiving the room, whose event the handler
 	// is about to get.
 	Serving(Player)
 	Receiving(from string)
-	// Took reports the data of an input or a request that has a route.
-	Took(h Handler, typ string, data []byte)
 	// Panicked reports a panic in a player's input, request or join.
 	Panicked(h Handler, typ, player string)
-	// Kicked and Closed report calls by the handler.
-	Kicked(who Player, reason string)
-	Closed(reason string)
-	// Left reports a member that has left an open room without being kicked.
-	Left(last bool)
-	// Transferred reports the outcome of a transfer to a kind.
-	Transferred(player, kind string, err error)
-	// Delivered reports the outcome of the game's message to a room, unless an
-	// earlier instance has sent it, which may have had another build.
-	Delivered(to string, err error)
 }
 
 // Player is a member, for an Observer.
@@ -84,26 +72,12 @@ func (r *Room) observer() Observer {
 	return o
 }
 
-// took passes a player's data to the Observer.
-func (r *Room) took(h Handler, typ string, data []byte) {
-	if o := r.observer(); o != nil && typ != "" {
-		o.Took(h, typ, data)
-	}
-}
-
 // notePanic tells the Observer of a panic, if a player's action has caused it.
 func (r *Room) notePanic() {
 	a, o := r.cfg.actions.current, r.observer()
 	if o != nil && a.player != nil && a.kind != leaveAction {
 		player := cmp.Or(a.player.userOrGuest(), strconv.FormatUint(uint64(a.client.Member), 36))
 		o.Panicked(actionKinds[a.kind].counter, r.typeOf(a), player)
-	}
-}
-
-// noteLeft tells the Observer of a member whose Leave has returned.
-func (r *Room) noteLeft(why rooms.Reason) {
-	if o := r.observer(); o != nil && why != rooms.Kicked && !r.ending.on {
-		o.Left(len(r.members) == 0)
 	}
 }
 
@@ -272,13 +246,11 @@ func (r *Room) onInput(m *member, n wire.Input, payload []byte) {
 	if r.returned(OnInput, r.game.inputs.lastType(), err) != nil {
 		r.rejectInput(m, n, err)
 	}
-	r.took(OnInput, r.game.inputs.lastType(), payload)
 }
 
 // onLeave calls Leave. A failure is attributed to input n, or to the call
 // itself if n is 0.
 func (r *Room) onLeave(m *member, why rooms.Reason, n wire.Input) {
-	defer r.noteLeft(why)
 	if r.depth == 0 {
 		r.serving(m)
 	}

@@ -171,9 +171,6 @@ func (r *Room) kick(m *member, reason string) {
 		return
 	}
 	r.resendMissed()
-	if o := r.observer(); o != nil && r.depth > 0 {
-		o.Kicked(m, reason)
-	}
 	k := kickedID{ID: m.id, Text: reason, saved: r.commit.BeforeOutput()}
 	r.kicked = recent.Append(r.kicked, k, maxKicked)
 	if m.port != nil {
@@ -203,9 +200,6 @@ func (r *Room) close(reason string) {
 	r.eachPart(usedParts, part.close)
 	r.keepRemains().reason = reason
 	r.ending = ending{on: true, saved: r.commit.Unjournaled()}
-	if o := r.observer(); o != nil && r.depth > 0 {
-		o.Closed(r.closeReason())
-	}
 	r.listingNew = true
 	r.barriers = nil // they never run, and must not delay a checkpoint
 	led := r.transfers.out.DepartAll()

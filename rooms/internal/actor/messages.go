@@ -299,9 +299,6 @@ func (m *messaging) reply(e *mail.Event, sent mail.Message) {
 	if err != nil {
 		m.count(&m.counts.Failed)
 	}
-	if o := r.observer(); o != nil && sent.Service == mail.Game && !m.box.IsInherited(sent.N) {
-		o.Delivered(string(e.Peer.Room), err)
-	}
 	switch {
 	case sent.Service == mail.Transfer:
 		if err := r.transfers.out.Resolve(e, sent.Data); err != nil {

@@ -76,7 +76,6 @@ func (r *Room) applyRequest(m *member, n wire.Input, payload []byte) {
 	}
 	defer r.announceEnd()
 	defer r.reportUnsent()
-	r.took(OnRequest, routedType(h), payload)
 	if r.mail.endRequest(err) != immediate && (err == nil || !m.gone) {
 		return
 	}

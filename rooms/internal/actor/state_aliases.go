@@ -83,3 +83,6 @@ func (r *Room) CheckEncoding() error {
 	_, err := r.encodeState()
 	return err
 }
+
+// GameState returns what the handler saves, or nil. It is for rehearsals, which only read it.
+func (r *Room) GameState() any { return r.game.state }

@@ -318,15 +318,6 @@ func (r source) Stay(ids []wire.MemberID, kicks []transfer.Kick) {
 }
 
 func (r source) Done(g *transfer.Group, left []rooms.Member, err error) {
-	if o := r.observer(); o != nil {
-		var player string
-		for _, who := range g.Members {
-			if m := r.members[who.ID]; m != nil { // after a failure, it is still here
-				player = m.PlayerKey()
-			}
-		}
-		o.Transferred(player, g.Room.Kind(), err)
-	}
 	for _, m := range left {
 		if r.failure == nil { // another call would take the blame
 			r.onLeave(m.(*member), rooms.Led, 0)

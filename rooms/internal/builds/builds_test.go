@@ -1,11 +1,8 @@
 package builds
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"reflect"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -39,32 +36,19 @@ func TestCatalogKeepsTheLatestBuilds(t *testing.T) {
 	}
 }
 
-// fullHost is a host that takes no rooms.
-type fullHost struct {
-	Host
-	outage atomic.Bool
-}
-
-func (h *fullHost) StoreDown() bool { return h.outage.Load() }
-
-func TestWaitForARoomThatCannotMoveIsBounded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := scoreMediator()
-		go func() { _ = m.Run(t.Context()) }()
-		synctest.Wait()
-		p := compat.Payload{Role: compat.Message, Room: "k/b", Author: m.ID() + 1}
-		cannotMove := func(context.Context, compat.Payload) error { return errors.New("all are full") }
-
-		const outage = time.Minute // which does not count
-		began := time.Now()
-		for m.await(waitKey{p.Room, p.Author}, p, "", cannotMove).Action == compat.Hold && time.Since(began) < 2*longWait {
-			m.cfg.Host.(*fullHost).outage.Store(time.Since(began) < outage)
-			time.Sleep(time.Second)
-		}
-		if waited := time.Since(began).Round(time.Minute); waited != outage+longWait {
-			t.Errorf("the message has waited for %v", waited)
-		}
-	})
+func TestAPayloadWaitsOnlyWhileItsSenderRunsItsBuild(t *testing.T) {
+	for fresh, want := range map[bool]time.Duration{true: longWait, false: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			m, began := scoreMediator(), time.Now()
+			p := compat.Payload{Role: compat.Message, Room: "k/b", Type: "Score", Data: []byte(`{"Gems":1}`), Author: m.ID() + 1, Fresh: fresh}
+			for m.Check(p).Action == compat.Hold && time.Since(began) < 2*longWait {
+				time.Sleep(time.Second)
+			}
+			if waited := time.Since(began); waited != want || m.Check(p).Action != compat.Reject {
+				t.Errorf("the message has waited for %v, want %v", waited, want)
+			}
+		})
+	}
 }
 
 type Score struct {
@@ -73,39 +57,22 @@ type Score struct {
 	Bonus  int `json:",omitempty"`
 }
 
-// scoreMediator returns the mediator of a fullHost whose rooms exchange scores.
+// scoreMediator returns the mediator of a host whose rooms exchange scores.
 func scoreMediator() *Mediator {
 	kind := rooms.Kind{Name: "k", New: func() rooms.Handler { return rooms.Base{} }, Routes: []rooms.Route{
 		rooms.OnMessage(func(_ rooms.Handler, _ rooms.Room, _ string, s Score) (Score, error) { return s, nil }),
 		rooms.OnReply(func(rooms.Handler, rooms.Room, string, Score, Score, error) {}),
 		rooms.OnJoin(func(rooms.Handler, rooms.Room, rooms.Member, Score) error { return nil }),
 	}}
-	return New(Config{Node: "new#1", Build: compat.Describe("new", time.Now(), []rooms.Kind{kind}), Host: new(fullHost), Log: zerolog.Nop()})
+	return New(Config{Node: "new#1", Build: compat.Describe("new", time.Now(), []rooms.Kind{kind}), Log: zerolog.Nop()})
 }
 
-func TestLookupIgnoresARemovedField(t *testing.T) {
-	m := scoreMediator()
-	earlier, later := compat.Describe("earlier", time.Time{}, nil), compat.Describe("later", time.Now().Add(time.Hour), nil)
-	m.catalog.builds[earlier.ID], m.catalog.builds[later.ID] = earlier, later
-	part, whole := reflect.TypeFor[struct{ Level int }](), reflect.TypeFor[Score]()
-	const withMotto = `{"Points":null,"Level":1,"Bonus":1,"Motto":"ahoy"}`
-	for i, c := range []struct {
-		author compat.ID
-		into   reflect.Type
-		data   string
-		read   bool
-	}{
-		{compat.Unknown, part, withMotto, true},
-		{compat.Unknown, whole, withMotto, true},
-		{earlier.ID, part, withMotto, true},
-		{earlier.ID, whole, withMotto, false},
-		{later.ID, part, withMotto, false},
-		{compat.Unknown, part, `{"Rank":1}`, false},
-		{earlier.ID, part, `{"Level":"1"}`, false},
-	} {
-		p := compat.Payload{Role: compat.LookupReply, Room: "k/a", Peer: "k/b", Type: "Score", Data: []byte(c.data), Author: c.author, Into: c.into}
-		if v := m.CheckLookupReply(p); (v.Action == compat.Read) != c.read {
-			t.Errorf("case %d has the verdict %+v", i, v)
+func TestLookupIgnoresAnExtraField(t *testing.T) {
+	for data, misreads := range map[string]bool{`{"Level":1,"Motto":"ahoy"}`: false, `{"Rank":1}`: true, `{"Level":"1"}`: true} {
+		p := compat.Payload{Role: compat.LookupReply, Room: "k/a", Peer: "k/b", Type: "Score", Data: []byte(data), Author: 1,
+			Into: reflect.TypeFor[struct{ Level int }]()}
+		if got := scoreMediator().Misreads(p); got != misreads {
+			t.Errorf("%s: got %t", data, got)
 		}
 	}
 }

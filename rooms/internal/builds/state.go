@@ -4,10 +4,11 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
-	"time"
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/link"
+	"github.com/limpet-games/limpet/internal/sys/version"
+	"github.com/limpet-games/limpet/rooms/internal/compat"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -16,63 +17,70 @@ import (
 // callLoads asks a host whether its build reads all of a stored room: wire.RoomID -> answer, as JSON.
 const callLoads uint8 = 0x7c
 
-// silentWait is how long a room waits for a build whose hosts do not respond. They may be restarting.
-const silentWait = 30 * time.Second
+type answer struct {
+	ID    compat.ID `json:"id"`
+	Name  string    `json:"name"`
+	Reads bool      `json:"reads"`
+}
 
 // Reader is a build that reads all of a room, or may.
 type Reader struct {
-	Build   string
-	Earlier bool // it is known to have run before this build did
+	Host    *directory.Node // that takes the room; nil if none does now
+	Earlier bool            // it is known to have run before this build did
 }
 
 // FindReader returns another running build for a stored room that this one does not read in full. It ignores draining hosts,
-// and the builds in failed. writer is the build that has saved the room, or "" if the room does not say.
+// and the builds named in failed. writer names the build that has saved the room, or is "" if the room does not say.
 func (m *Mediator) FindReader(ctx context.Context, room wire.RoomID, writer string, failed []string) (_ Reader, found bool) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	ruledOut := append([]string{m.cfg.Build.Name}, failed...)
-	var silent []string
+	var ruledOut, silent []version.Identity
 	for _, n := range m.cfg.Host.Peers() {
-		if n.ID == m.cfg.Node || n.Draining || !n.Serves(room.Kind()) || slices.Contains(ruledOut, n.Build) {
+		build := n.Identity()
+		isOther := n.ID != m.cfg.Node && !m.isOwn(build) && !slices.Contains(ruledOut, build) && !slices.Contains(failed, n.Build)
+		if !isOther || n.Draining || !n.Serves(room.Kind()) {
 			continue
 		}
-		var a answer
-		body, err := m.call(ctx, n.ID, n.Link, callLoads, room)
-		if err == nil {
-			err = json.Unmarshal(body, &a)
-		}
-		switch {
+		switch a, err := m.askLoads(ctx, n, room); {
 		case err != nil && n.Build == writer:
-			return Reader{Build: writer}, true
+			return Reader{Host: m.hostOf(room, build)}, true
 		case err != nil:
-			silent = append(silent, n.Build)
+			silent = append(silent, build)
 		case a.Reads:
-			return Reader{n.Build, m.catalog.precedes(a.ID)}, true
-		default:
-			ruledOut = append(ruledOut, a.Name) // gossip may still show the host's previous build
+			return Reader{m.hostOf(room, build), m.catalog.precedes(a.ID)}, true
+		case a.Name == n.Build: // otherwise gossip still shows the host's previous build
+			ruledOut = append(ruledOut, build)
 		}
 	}
-	silent = slices.DeleteFunc(silent, func(build string) bool { return slices.Contains(ruledOut, build) })
-	if len(silent) == 0 || !m.waitsForSilent(room) {
+	silent = slices.DeleteFunc(silent, func(build version.Identity) bool { return slices.Contains(ruledOut, build) })
+	if len(silent) == 0 || m.waited(waitKey{room: room}) >= silentWait {
 		return Reader{}, false
 	}
-	return Reader{Build: silent[0]}, true
+	return Reader{Host: m.hostOf(room, silent[0])}, true
 }
 
-// silence is the time during which a room's attempts to start have met hosts that do not respond.
-type silence struct{ first, last time.Time }
-
-// waitsForSilent notes such an attempt, and reports whether the room keeps waiting.
-func (m *Mediator) waitsForSilent(room wire.RoomID) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	now := time.Now()
-	s, _ := m.silences.Get(room)
-	if now.Sub(s.last) >= silentWait {
-		s.first = now
+// hostOf returns another host that runs a build and takes a room, or nil.
+func (m *Mediator) hostOf(room wire.RoomID, build version.Identity) *directory.Node {
+	skip := map[directory.NodeID]bool{m.cfg.Node: true}
+	for _, n := range m.cfg.Host.Peers() {
+		skip[n.ID] = skip[n.ID] || !n.Identity().SameSources(build)
 	}
-	m.silences.Put(room, silence{s.first, now})
-	return now.Sub(s.first) < silentWait
+	to, err := m.cfg.Host.Place(directory.Want{Room: room, Build: build.Name}, func(id directory.NodeID) bool { return skip[id] })
+	if err != nil {
+		return nil
+	}
+	return to
+}
+
+func (m *Mediator) askLoads(ctx context.Context, n *directory.Node, room wire.RoomID) (a answer, err error) {
+	body, err := json.Marshal(room)
+	if err == nil {
+		body, err = m.cfg.Mesh.Call(ctx, string(n.ID), n.Link, callLoads, body)
+	}
+	if err == nil {
+		err = json.Unmarshal(body, &a)
+	}
+	return a, err
 }
 
 func (m *Mediator) handleLoads(ctx context.Context, _ *link.Link, body []byte) ([]byte, error) {
@@ -86,7 +94,7 @@ func (m *Mediator) handleLoads(ctx context.Context, _ *link.Link, body []byte) (
 	if err != nil {
 		return nil, err
 	}
-	return json.Marshal(answer{m.own(), reads})
+	return json.Marshal(answer{m.ID(), m.cfg.Build.Name, reads})
 }
 
 // Evacuate migrates a room that must leave this host. If the first target's build refuses it, it tries the other builds. Only
@@ -94,7 +102,7 @@ func (m *Mediator) handleLoads(ctx context.Context, _ *link.Link, body []byte) (
 func (m *Mediator) Evacuate(w directory.Want, first *directory.Node, migrate func(*directory.Node, *Terms) error) error {
 	skip := map[directory.NodeID]bool{m.cfg.Node: true}
 	for to := first; ; {
-		if to.Build == m.cfg.Build.Name {
+		if m.isOwn(to.Identity()) {
 			return migrate(to, nil)
 		}
 		err := migrate(to, new(Terms))
@@ -103,7 +111,7 @@ func (m *Mediator) Evacuate(w directory.Want, first *directory.Node, migrate fun
 		}
 		skip[to.ID] = true
 		for _, n := range m.cfg.Host.Peers() {
-			if n.Build == to.Build {
+			if n.Identity().SameSources(to.Identity()) {
 				skip[n.ID] = true
 			}
 		}

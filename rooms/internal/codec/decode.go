@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"math/big"
 	"reflect"
 	"strings"
 
@@ -164,7 +165,12 @@ func (d *decoder) like(v, model reflect.Value, n *node) error {
 		}
 		v.SetUint(u)
 	case n.class == floating && d.b[d.off] >= isSimple|25 && d.b[d.off] <= isSimple|27:
-		v.SetFloat(d.float())
+		f := d.float()
+		if v.SetFloat(f); v.Float() != f && !math.IsNaN(f) {
+			d.lose("")
+		}
+	case n.class == floating && (kind == isUnsigned || kind == isNegative):
+		return d.integerAsFloat(v)
 	case n.class == text && kind == isText:
 		v.SetString(string(d.bytes()))
 	case n.class == octets && kind == isBytes && v.Kind() == reflect.Slice:
@@ -195,6 +201,20 @@ func (d *decoder) like(v, model reflect.Value, n *node) error {
 		return d.theirs(v)
 	}
 	return nil
+}
+
+// integerAsFloat decodes an integer into a field that has become a float, and reports a loss if that rounds it.
+func (d *decoder) integerAsFloat(v reflect.Value) error {
+	kind, u := (&decoder{b: d.b, off: d.off}).head()
+	exact := new(big.Int).SetUint64(u)
+	if kind == isNegative {
+		exact.Not(exact)
+	}
+	err := d.theirs(v)
+	if err == nil && big.NewFloat(v.Float()).Cmp(new(big.Float).SetInt(exact)) != 0 {
+		d.lose("")
+	}
+	return err
 }
 
 // theirs decodes the next item with the library.

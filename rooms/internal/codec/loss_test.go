@@ -3,10 +3,13 @@ package codec
 import (
 	"math/big"
 	"net/netip"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/fxamacker/cbor/v2"
 )
 
 // ownCoding reads only a part of what it is given.
@@ -113,5 +116,21 @@ func BenchmarkRead(b *testing.B) {
 	}
 	if err != nil {
 		b.Fatal(err)
+	}
+}
+
+func TestRoundingIsALoss(t *testing.T) {
+	type narrow struct{ N float32 }
+	for saved, want := range map[any]bool{3_000_000_001: true, -3_000_000_001: true, 0.1: true, 1 << 30: false, -5: false, 1512.5: false} {
+		data, err := cbor.Marshal(map[string]any{"N": saved})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var lost []string
+		d := decoder{b: data, lost: func(path string) { lost = append(lost, path) }}
+		err = d.value(reflect.ValueOf(new(narrow)).Elem(), nodeOf(reflect.TypeFor[narrow]()))
+		if err != nil || slices.Contains(lost, "State.N") != want {
+			t.Errorf("%v: lost %q, error %v", saved, lost, err)
+		}
 	}
 }

@@ -120,16 +120,3 @@ func (b *Build) writerOf(p *Payload) reader {
 }
 
 func (r reader) typed() bool { return r.Layout != nil && !r.Layout.ReadsAnything() }
-
-// Decodes reports whether b has a typed route for p. A Reply without a Type stands for any.
-func (b *Build) Decodes(p *Payload) bool {
-	if p.Role != Reply || p.Type != "" {
-		return b.readerFor(p).typed()
-	}
-	for _, r := range b.Kinds[p.Room.Kind()][Reply] {
-		if r.typed() {
-			return true
-		}
-	}
-	return false
-}

@@ -9,8 +9,7 @@
 // The receiver then compares the data with the type that its own build would send. If it has none, it ignores unknown
 // fields.
 //
-// If a lookup's build has removed a field from the reply, that is a loss only if the field looks renamed, or if the lookup
-// decodes into the route's own result type. The latter does not apply to replies from 0.10.0.
+// A lookup changes nothing, so its caller can do without a field of the reply, unless that looks renamed or has another type.
 package compat
 
 import (
@@ -48,17 +47,17 @@ const (
 	Create  Role = "create" // the settings of a room that a player creates
 )
 
-// Payload is data for a room. Hosts exchange it as JSON.
+// Payload is data for a room.
 type Payload struct {
-	Role   Role        `json:"role"`
-	Room   wire.RoomID `json:"room"`           // that is to read it
-	Peer   wire.RoomID `json:"peer,omitempty"` // the other room of the exchange
-	Type   string      `json:"type,omitempty"` // the name of the message's type, also for its reply
-	Data   []byte      `json:"data"`
-	Author ID          `json:"author"`
+	Role   Role
+	Room   wire.RoomID // that is to read it
+	Peer   wire.RoomID // the other room of the exchange
+	Type   string      // the name of the message's type, also for its reply
+	Data   []byte
+	Author ID
 
-	Fresh bool         `json:"-"` // it has just come from a host that runs the author
-	Into  reflect.Type `json:"-"` // of a LookupReply: what the caller decodes it into
+	Fresh bool         // it has just come from a host that runs the author
+	Into  reflect.Type // of a LookupReply: what the caller decodes it into
 }
 
 // Name returns the name of p as in rooms.Kind.Obsolete.
@@ -82,7 +81,7 @@ type Action uint8
 // The actions.
 const (
 	Read   Action = iota // nothing is lost
-	Hold                 // ask again soon; the room may migrate meanwhile
+	Hold                 // ask again soon; a rollout may change the build meanwhile
 	Reject               // the room will not get to a build that reads it
 )
 

@@ -87,16 +87,6 @@ func (b *Build) names(p *Payload, paths []string) (names []string) {
 	return names
 }
 
-// SharesType reports whether the caller of a lookup decodes the reply p into the very type that b's route returns.
-// Callers in other builds then do so too, so they read all that their own route writes.
-func (b *Build) SharesType(p *Payload) bool {
-	result := b.writerOf(p).of
-	if result == nil || p.Into == nil {
-		return false
-	}
-	return p.Into == result || p.Into == reflect.PointerTo(result) || reflect.PointerTo(p.Into) == result
-}
-
 // ReadsAll reports whether b loses nothing of p, whatever its author reads.
 func (b *Build) ReadsAll(p *Payload) bool {
 	r := b.readerFor(p)

@@ -47,12 +47,6 @@ func identityOf(c api.Change) version.Identity {
 	return version.Identity{Name: c.Build, Executable: c.Executable}
 }
 
-// HasRun reports whether a build is among a store's recorded deploys. It does not write to the store.
-func HasRun(ctx context.Context, s snapshot.Store, build version.Identity) (bool, error) {
-	all, err := newChangeTable(snapshot.TablesOf(s), zerolog.Nop()).read(ctx)
-	return slices.ContainsFunc(all, func(c api.Change) bool { return c.IsDeploy() && identityOf(c).SameSources(build) }), err
-}
-
 // deploysBeside returns the deploys that share a kind with c. The hosts of other kinds are deployed independently.
 func deploysBeside(c api.Change, all []api.Change) (deploys []api.Change) {
 	for _, other := range all {
@@ -73,8 +67,8 @@ func deploysOf(kind string, all []api.Change) []api.Change {
 
 // newDeploy returns the record for a host that starts, and whether the store lacks it.
 func (k *Keeper) newDeploy(all []api.Change) (c api.Change, isNew bool) {
-	c = api.Change{Time: k.now(), Action: api.ActionDeploy, Build: k.cfg.Build,
-		Executable: k.cfg.Executable, Commit: version.Commit(), Author: k.cfg.Host.Author(), KeepSeconds: map[string]float64{}}
+	c = api.Change{Time: k.now(), Action: api.ActionDeploy, Build: k.cfg.Build, Executable: k.cfg.Executable, Program: k.cfg.Program,
+		Commit: version.Commit(), Author: k.cfg.Host.Author(), KeepSeconds: map[string]float64{}}
 	for kind, keep := range k.cfg.KeepFor {
 		c.KeepSeconds[kind] = keep.Seconds()
 	}

@@ -83,6 +83,8 @@ type Config struct {
 	Executable string                   // see version.Executable
 	KeepFor    map[string]time.Duration // the retention of each kind that the program serves; 0 is forever
 
+	Program string // see version.MainPackage
+
 	// Accepted is closed once the host may run its build, and so record its deploy. If it is nil, the host may.
 	Accepted <-chan struct{}
 

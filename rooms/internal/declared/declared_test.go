@@ -31,26 +31,16 @@ func sent(role compat.Role, data string) compat.Payload {
 	return compat.Payload{Role: role, Room: "shop/a", Data: []byte(data), Author: compat.Outsider}
 }
 
-func TestRefreshFindsTheFieldsOfALaterBuild(t *testing.T) {
-	store := memstore.New()
+// The page of a build may be out before any of its hosts runs.
+func TestAFieldOfNoEarlierBuildIsRejected(t *testing.T) {
 	type Buy struct{}
-	old, buy := deploy[Buy](t, store), sent(compat.Command, `{"type":"Buy","Gems":1}`)
-	if why := old.Check(buy); why != "" || !old.HasUnread(buy) {
-		t.Errorf("a field that no build has declared: %q", why)
-	}
-	{
-		type Buy struct{ Gems int }
-		deploy[Buy](t, store)
-	}
-	for range 2 {
-		old.Refresh(t.Context())
-		if old.Check(buy) == "" {
-			t.Error("the later build's field is ignored")
-		}
+	why := deploy[Buy](t, memstore.New()).Check(sent(compat.Command, `{"type":"Buy","Gems":1}`))
+	if want := "Buy.Gems is unknown to this version of the game"; why != want {
+		t.Errorf("got %q, want %q", why, want)
 	}
 }
 
-func TestOnlyDeclaredFieldsAreRejected(t *testing.T) {
+func TestNoValueIsDropped(t *testing.T) {
 	store := memstore.New()
 	{
 		type Sell struct {
@@ -69,12 +59,12 @@ func TestOnlyDeclaredFieldsAreRejected(t *testing.T) {
 	}
 	k := deploy[Sell](t, store, "Sell.Note")
 	for fields, want := range map[string]string{
-		`"Item":"oar","price":40`:        "Sell.Price belongs",
+		`"Item":"oar","price":40`:        "Sell.price belongs",
 		`"Pr\u0069ce":40`:                "Sell.Price belongs",
-		`"Lots":[{},{"a":{"Count":2}}]`:  "Sell.Lots.Count belongs to another version of the game, and Lots.Amount is missing",
+		`"Lots":[{},{"a":{"Count":2}}]`:  "Sell.Lots.Count belongs to another version of the game",
 		`"Price":0`:                      "accepted",
-		`"Price":40,"ask":{"Gold":40}`:   "accepted",
-		`"Item":"Price","sentAt":123`:    "accepted",
+		`"ask":{"Gold":40,"Item":"oar"}`: "Sell.ask.Item is unknown",
+		`"Item":"P\"}", "sentAt": 123`:   "Sell.sentAt is unknown",
 		`"Note":"obsolete"`:              "accepted",
 		`"Extra":{"Color":"still read"}`: "accepted",
 	} {
@@ -85,7 +75,7 @@ func TestOnlyDeclaredFieldsAreRejected(t *testing.T) {
 			}
 		}
 	}
-	current := sent(compat.Input, `{"type":"Sell","Item":"oar","ask":{"Gold":40}}`)
+	current := sent(compat.Input, `{"type":"Sell","Item":"öar","ask":{"Gold":40},"Lots":[{},{"a":{"Amount":2}}],"Extra":[{"x":null}]}`)
 	if n := testing.AllocsPerRun(10, func() { k.Check(current) }); n > 0 {
 		t.Errorf("a current client's input takes %v allocations", n)
 	}
@@ -103,8 +93,7 @@ func TestOldestRecordsAreDeleted(t *testing.T) {
 	}
 	deploy[struct{ Last int }](t, store)
 	deploy[struct{ Last int }](t, store)
-	records, err := many.read(t.Context(), 0)
-	revision := many.revision
+	records, revision, err := many.read(t.Context())
 	if err != nil || revision != 3 || len(records) != maxRecords || records[0].Revision != 2 {
 		t.Errorf("%d records at revision %d, error %v", len(records), revision, err)
 	}
@@ -134,14 +123,15 @@ func start(t *testing.T, store snapshot.Tables, build string) *Fields {
 	return f
 }
 
-// rejected returns the letters of the fields that a build does not ignore.
-func rejected(f *Fields) string {
-	var all []string
-	for _, x := range (*f.others.Load())[aim] {
-		all = append(all, x.gone...)
+// rejected returns the letters of the fields of some builds that the last of them neither has nor ignores.
+func rejected(f *Fields, builds string) (all string) {
+	for _, field := range []string{"A", "B", "C", "D"} {
+		isUnread := strings.Contains(builds, field) && !slices.Contains(f.own[aim], field)
+		if isUnread && (*f.lineages.Load())[aim].removalOf("."+field) != dropped {
+			all += field
+		}
 	}
-	slices.Sort(all)
-	return strings.Join(slices.Compact(all), "")
+	return all
 }
 
 func TestRemovedFieldsAreIgnored(t *testing.T) {
@@ -157,7 +147,7 @@ func TestRemovedFieldsAreIgnored(t *testing.T) {
 		{"removed, rolled back, and deployed again", "1:AB 2:A 1:AB 3:AB 2:A", ""},
 		{"renamed", "1:AB 2:AC 3:AC", "B"},
 		{"renamed twice", "1:AB 2:AC 3:AD", "BC"},
-		{"renamed, then removed", "1:AB 2:AC 3:A", ""},
+		{"renamed, then removed", "1:AB 2:AC 3:A", "B"},
 		{"renamed, and rolled back", "1:AB 2:AC 1:AB", "C"},
 		{"taken for renamed, and split into two deploys", "1:AB 2:AC 1:AB 3:A 2:AC", ""},
 		{"removed, restored, and renamed", "1:AB 2:A 3:AB 4:AC", "B"},
@@ -175,7 +165,7 @@ func TestRemovedFieldsAreIgnored(t *testing.T) {
 		for build := range strings.FieldsSeq(c.builds) {
 			last = start(t, store, build)
 		}
-		if got := rejected(last); got != c.rejected {
+		if got := rejected(last, c.builds); got != c.rejected {
 			t.Errorf("%s (%s): rejects %q, want %q", c.what, c.builds, got, c.rejected)
 		}
 	}
@@ -191,7 +181,7 @@ func TestBuildsKeepTheirOrderIfTheStoreLosesIt(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if got := rejected(earlier); got != "C" {
+	if got := rejected(earlier, "ABC"); got != "C" {
 		t.Errorf("the earlier build rejects %q, want C", got)
 	}
 }

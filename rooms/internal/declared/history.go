@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/timer"
+	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/snapshot"
 )
 
@@ -20,14 +20,14 @@ const (
 	table      = "client-fields"
 	maxRecords = 4096 // beyond that, the oldest of other builds are deleted
 
-	loadTimeout  = time.Second // rooms wait for it
-	syncTimeout  = 10 * time.Second
-	pollInterval = time.Second      // while another build runs, or the store fails
-	syncInterval = 10 * time.Minute // the store may have lost the table
+	loadTimeout   = time.Second // rooms wait for it
+	syncTimeout   = 10 * time.Second
+	retryInterval = time.Second
+	syncInterval  = 10 * time.Minute // the store may have lost the table
 )
 
-// record is a row of the table: one version of a type, or else its lineage. Releases before 0.13.0 take the latter for a
-// version without fields, which has no effect.
+// record is a row of the table: one version of a type, or else its lineage. Releases before 0.13.0 have recorded only
+// versions, and hosts of 0.13.0 learn a later build's fields from them.
 type record struct {
 	typeName
 	Fields   []string `json:"fields"`
@@ -40,81 +40,42 @@ func (r record) key() string {
 	return fmt.Sprintf("%x", sum[:12])
 }
 
-// During records this build's fields and reads those of the others, and then calls run, which runs the rooms. If the store
+// During records what this build declares and reads which fields were removed, and then calls run, which runs the rooms. If the store
 // does not respond, the rooms start without that knowledge, and get it when the store is back.
 func (f *Fields) During(ctx context.Context, run func(context.Context) error) error {
-	if f.cfg.Store == nil || len(f.own) == 0 {
+	if f.cfg.Store == nil || len(f.cfg.Kinds) == 0 {
 		return run(ctx)
 	}
-	due := time.Now()
-	if f.sync(ctx, loadTimeout) == nil { // keep reports an error that lasts
-		due = due.Add(syncInterval)
+	pause := syncInterval
+	if f.sync(ctx, loadTimeout) != nil { // keep reports an error that lasts
+		pause = retryInterval
 	}
 	var keeper sync.WaitGroup
 	defer keeper.Wait()
 	keeping, stop := context.WithCancel(ctx)
 	defer stop()
-	keeper.Go(func() { f.keep(keeping, due) })
+	keeper.Go(func() { f.keep(keeping, pause) })
 	return run(ctx)
 }
 
-// keep keeps this build's fields in the store, and follows those of new builds, until ctx is done.
-func (f *Fields) keep(ctx context.Context, due time.Time) {
-	for failing := false; timer.Tick(ctx, pollInterval); {
-		if time.Now().Before(due) {
-			if f.cfg.Mixed() {
-				f.Refresh(ctx)
-			}
-			continue
+// keep keeps this build's records in the store until ctx is done. It begins with a pause.
+func (f *Fields) keep(ctx context.Context, pause time.Duration) {
+	for failing := false; retry.Sleep(ctx, pause); {
+		err := f.sync(ctx, syncTimeout)
+		if err != nil && !failing && ctx.Err() == nil {
+			f.cfg.Log.Warn().Err(err).Msg("cannot read which fields of inputs were removed, so they are rejected; retrying")
 		}
-		switch err := f.sync(ctx, syncTimeout); {
-		case err == nil:
-			failing, due = false, time.Now().Add(syncInterval)
-		case !failing && ctx.Err() == nil:
-			failing = true
-			f.cfg.Log.Warn().Err(err).Msg("cannot compare the fields of inputs with those of other builds; retrying")
+		if failing, pause = err != nil, syncInterval; failing {
+			pause = retryInterval
 		}
 	}
 }
 
-// locked calls do with the lock, and gives both a timeout.
-func (f *Fields) locked(ctx context.Context, timeout time.Duration, do func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	select {
-	case f.reading <- struct{}{}:
-		defer func() { <-f.reading }()
-		return do(ctx)
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-}
-
-// Refresh learns the fields of the builds that have started before the call, unless the store fails. Concurrent calls
-// share a read.
-func (f *Fields) Refresh(ctx context.Context) {
-	asked := time.Now()
-	err := f.locked(ctx, loadTimeout, func(ctx context.Context) (err error) {
-		if f.cfg.Store != nil && !f.readAt.After(asked) {
-			_, err = f.read(ctx, f.revision)
-		}
-		return err
-	})
-	if err != nil { // the host reports outages of the store
-		f.cfg.Log.Debug().Err(err).Msg("failed to read the fields of other builds")
-	}
-}
-
-// read learns the table and returns its records, oldest first, unless it is at the revision known.
-func (f *Fields) read(ctx context.Context, known uint64) (records []record, err error) {
-	began := time.Now()
-	t, err := f.cfg.Store.Table(ctx, table, known)
+// read returns the table's records, oldest first, and its revision.
+func (f *Fields) read(ctx context.Context) (records []record, revision uint64, err error) {
+	t, err := f.cfg.Store.Table(ctx, table, 0)
 	if err != nil && t.Revision == 0 {
-		return nil, err
-	}
-	f.revision, f.readAt = t.Revision, began
-	if known != 0 && t.Revision == known {
-		return nil, nil
+		return nil, 0, err
 	}
 	for _, key := range slices.Sorted(maps.Keys(t.Rows)) {
 		var r record
@@ -128,30 +89,63 @@ func (f *Fields) read(ctx context.Context, known uint64) (records []record, err 
 		f.cfg.Log.Warn().Err(err).Msg("cannot read the fields of some inputs of earlier builds")
 	}
 	slices.SortStableFunc(records, func(a, b record) int { return cmp.Compare(a.Revision, b.Revision) })
-	f.learn(records)
-	return records, nil
+	return records, t.Revision, nil
 }
 
-// sync reads the table, and writes those of this build's records that it lacks.
-func (f *Fields) sync(ctx context.Context, timeout time.Duration) error {
-	return f.locked(ctx, timeout, func(ctx context.Context) error {
-		err := f.record(ctx)
-		for errors.Is(err, snapshot.ErrTableChanged) && ctx.Err() == nil { // another host was faster
-			err = f.record(ctx)
+// learn continues the recorded lineages with this build, and returns them.
+func (f *Fields) learn(records []record) map[typeName]lineage {
+	byType := map[typeName][]record{}
+	for _, r := range records {
+		byType[r.typeName] = append(byType[r.typeName], r)
+	}
+	lineages := map[typeName]lineage{}
+	for name, own := range f.own {
+		l, written := (*f.lineages.Load())[name], uint64(0) // the store may have lost its copy
+		for _, r := range byType[name] {
+			if r.Lineage != nil {
+				l, written = *r.Lineage, r.Revision
+			}
 		}
-		return err
-	})
+		var unseen [][]string
+		for _, r := range byType[name] {
+			if r.Revision > written {
+				unseen = append(unseen, r.Fields)
+			}
+		}
+		lineages[name] = l.after(f.cfg.Build, own, unseen)
+	}
+	f.lineages.Store(&lineages)
+	return lineages
 }
 
-// record makes one attempt of sync.
-func (f *Fields) record(ctx context.Context) error {
-	records, err := f.read(ctx, 0)
+// sync reads the tables, and writes those of this build's records that they lack.
+func (f *Fields) sync(ctx context.Context, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	for _, record := range []func(context.Context) error{f.recordFields, f.recordConstants} {
+		err := record(ctx)
+		for errors.Is(err, snapshot.ErrTableChanged) && ctx.Err() == nil { // another host was faster
+			err = record(ctx)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// recordFields makes one attempt to bring the table up to date.
+func (f *Fields) recordFields(ctx context.Context) error {
+	if len(f.own) == 0 {
+		return nil
+	}
+	records, revision, err := f.read(ctx)
 	if err != nil {
 		return err
 	}
-	own, revision := map[string]record{}, f.revision
+	own, lineages := map[string]record{}, f.learn(records)
 	for name, fields := range f.own {
-		r := record{typeName: name, Lineage: new(f.lineages[name]), Revision: revision + 1}
+		r := record{typeName: name, Lineage: new(lineages[name]), Revision: revision + 1}
 		own[r.key()] = r
 		if len(fields) > 0 {
 			r.Fields, r.Lineage = fields, nil

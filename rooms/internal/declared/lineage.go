@@ -64,13 +64,12 @@ func (l lineage) deploy(from, to []string) {
 	}
 }
 
-// compare returns how the current fields differ from another version's, except for the fields that hosts ignore.
-func (l lineage) compare(other []string) difference {
-	added := schema.Lacks(other, l.Current)
-	ignored := func(path string) bool {
-		how := l.Removed[strings.ToLower(path)]
-		replacementIsGone := how == renamed && len(added) == 0
-		return how == dropped || replacementIsGone
+// removalOf returns how a field, such as ".Lots.Count", has left the type, or "" if no deploy has removed it.
+func (l lineage) removalOf(field string) removal {
+	for path, how := range l.Removed {
+		if strings.EqualFold(schema.PathName(path), field[1:]) {
+			return how
+		}
 	}
-	return difference{slices.DeleteFunc(schema.Lacks(l.Current, other), ignored), added}
+	return ""
 }

@@ -74,7 +74,7 @@ func (h *Host) Activate(ctx context.Context, id wire.RoomID, mode wire.Mode, flo
 // Create is like Activate, for a room that is created with labels or settings. It implements directory.Host.
 func (h *Host) Create(ctx context.Context, id wire.RoomID, floor wire.Epoch, made directory.Made) (directory.Location,
 	error) {
-	if err := h.checkSettings(ctx, id, &made); err != nil {
+	if err := h.checkSettings(id, &made); err != nil {
 		return directory.Location{}, err
 	}
 	mode := wire.ModeCreate

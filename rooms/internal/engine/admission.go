@@ -72,10 +72,8 @@ func (a *admitter) start(ctx context.Context, kind string, app *admit.Applicatio
 				return
 			}
 			a.calls.WithLabelValues(kind, admitResult(err)).Inc()
-			if err == nil {
+			if err == nil || isRefusal(err) {
 				a.counts[kind].Worked(1)
-			} else if isRefusal(err) {
-				a.counts[kind].Refused(app.PlayerKey(), refusalText(err))
 			} else {
 				a.counts[kind].Failed(app.PlayerKey(), fmt.Sprint(redact.Quoted(err)))
 			}

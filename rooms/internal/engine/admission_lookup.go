@@ -69,16 +69,13 @@ func (ls *roomLookups) lookUp(ctx context.Context, l admit.Lookup) ([]byte, erro
 	return nil, fmt.Errorf("%w; last attempt: %v", ctx.Err(), last)
 }
 
-// checkReply returns an error if the caller would not get all of a reply. Its room then moves, and repeats the admission.
+// checkReply returns an error if the caller would misread a reply. It is better off without an added field than without a reply.
 func (ls *roomLookups) checkReply(l admit.Lookup, reply admit.LookupReply) error {
-	switch p := l.PayloadOf(reply); {
-	case l.Into == nil, reply.Author == l.Author:
-	case ls.table.find(l.From) != nil:
-		return refusalOf(ls.builds.CheckLookupReply(p))
-	case ls.builds.Misreads(p): // an HTTP route cannot move, and is better off without a new field than without a reply
-		return refusalOf(ls.builds.Judge(p))
+	p := l.PayloadOf(reply)
+	if l.Into == nil || reply.Author == l.Author || !ls.builds.Misreads(p) {
+		return nil
 	}
-	return nil
+	return refusalOf(ls.builds.Judge(p))
 }
 
 // try makes one attempt, and updates q for the next.

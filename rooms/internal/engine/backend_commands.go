@@ -20,9 +20,6 @@ func (cs *Commands) Send(ctx context.Context, id wire.RoomID, c actor.Command) (
 		return nil, err
 	}
 	defer free()
-	if err := cs.builds.BeforeCommand(ctx, id, c.Data); err != nil {
-		return nil, err
-	}
 	r := cs.table.find(id)
 	o := &roomCommand{do: commandBackend, tell: c}
 	if r != nil && c.Keyed {

@@ -28,7 +28,7 @@ func (h *Host) newKeeper() *copies.Keeper {
 	return copies.New(copies.Config{
 		Host: keeperHost{cfg: cfg, build: build, clock: h.clock, table: h.table, health: h.Health,
 			author: func() uint64 { return h.builds.ID() }},
-		Store: cfg.Store, Build: build, Executable: version.Executable(), KeepFor: keepFor,
+		Store: cfg.Store, Build: build, Executable: version.Executable(), Program: version.MainPackage(), KeepFor: keepFor,
 		Accepted: cfg.gateOpened(), Alone: cfg.Peers == nil, Log: h.log, Metrics: cfg.Metrics,
 	})
 }
@@ -57,7 +57,7 @@ func (h keeperHost) Current(ctx context.Context, id wire.RoomID) (api.StoredCopy
 
 func (h keeperHost) OtherBuilds() bool {
 	return h.cfg.Peers != nil && slices.ContainsFunc(h.cfg.Peers(), func(n *directory.Node) bool {
-		return n.Build != h.build && slices.ContainsFunc(h.cfg.Kinds, func(k rooms.Kind) bool { return n.Serves(k.Name) })
+		return !n.Identity().SameSources(identityOf(h.build)) && slices.ContainsFunc(h.cfg.Kinds, func(k rooms.Kind) bool { return n.Serves(k.Name) })
 	})
 }
 
@@ -119,4 +119,9 @@ func (h *Host) keepCopy(g grant, p prepared, from startState) error {
 		return errNotKept
 	}
 	return nil
+}
+
+// identityOf returns the identity of this process's build, given its name.
+func identityOf(build string) version.Identity {
+	return version.Identity{Name: build, Executable: version.Executable()}
 }

@@ -27,11 +27,10 @@ type kindHandlers struct {
 	untyped [len(handlerNames)]*callstats.Counter
 	typed   [len(handlerNames)]map[string]*callstats.Counter
 	timed   map[string]*callstats.Counter // by the names that ended uses
-	tallies *kindTallies
 }
 
-func newKindHandlers(stats *callstats.Stats, k *rooms.Kind, kinds map[string]*rooms.Kind) *kindHandlers {
-	all := &kindHandlers{timed: map[string]*callstats.Counter{}, tallies: newKindTallies(stats, k, kinds)}
+func newKindHandlers(stats *callstats.Stats, k *rooms.Kind) *kindHandlers {
+	all := &kindHandlers{timed: map[string]*callstats.Counter{}}
 	stats.Timer(api.Handler{Kind: k.Name, Name: handlerNames[actor.OnTick]})
 	for h, name := range handlerNames {
 		all.untyped[h], all.typed[h] = stats.Counter(api.Handler{Kind: k.Name, Name: name}), map[string]*callstats.Counter{}
@@ -62,7 +61,7 @@ func (k *kindHandlers) counter(h actor.Handler, typ string) *callstats.Counter {
 	return k.untyped[h]
 }
 
-// handlerCounts counts a room's calls. It is owned by the goroutine that runs the room, except for samples and logged.
+// handlerCounts counts a room's calls. It is owned by the goroutine that runs the room, except for samples.
 type handlerCounts struct {
 	kind *kindHandlers
 	// Consecutive inputs of one type that have worked are added at once, because all rooms of a kind share its counter.
@@ -72,7 +71,6 @@ type handlerCounts struct {
 	samples atomic.Int32
 
 	// Of the current step.
-	logged  atomic.Int32 // lines
 	serving actor.Player // the last one, or nil
 	sender  string       // of the last typed message
 }
@@ -93,13 +91,6 @@ func (c *handlerCounts) source(a *actor.Room, h actor.Handler) string {
 	return c.player()
 }
 
-// sent counts messages to other rooms.
-func (c *handlerCounts) sent(n uint64) {
-	if n > 0 {
-		c.kind.tallies.sent.AddEvents(c.player(), int(n))
-	}
-}
-
 func (c *handlerCounts) returned(a *actor.Room, h actor.Handler, typ string, err error) {
 	counter := c.kind.counter(h, typ)
 	if c.samples.Load() > 0 {
@@ -115,10 +106,8 @@ func (c *handlerCounts) returned(a *actor.Room, h actor.Handler, typ string, err
 	switch _, invalid := err.(route.Error); {
 	case err == nil && h == actor.OnInput:
 		c.worked++
-	case err == nil:
+	case err == nil, isRefusal(err):
 		counter.Worked(1)
-	case isRefusal(err):
-		counter.Refused(c.source(a, h), refusalText(err))
 	case invalid && h != actor.OnMessage: // a message comes from the game's own code
 		counter.Invalid(c.player(), err.Error())
 	default:
@@ -131,20 +120,9 @@ func isRefusal(err error) bool {
 	return is
 }
 
-// refusalText returns the text of the refusal in err.
-func refusalText(err error) string {
-	if refusal, _ := errors.AsType[*rooms.Refusal](err); refusal != nil {
-		return refusal.Text
-	}
-	return ""
-}
-
 // flush is called at the end of each step.
 func (c *handlerCounts) flush() {
 	c.flushWorked()
-	if c.logged.Load() > 0 {
-		c.kind.tallies.logged.AddEvents(c.player(), int(c.logged.Swap(0)))
-	}
 	c.serving, c.sender = nil, ""
 }
 

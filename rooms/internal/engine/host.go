@@ -198,7 +198,7 @@ func (h *Host) initMigration() {
 // initCommands creates the part that serves operators and backends.
 func (h *Host) initCommands() {
 	operators := newSlots(maxCommands, "too many concurrent operator requests")
-	h.Commands = &Commands{table: h.table, archives: h.archives, builds: h.builds, operatorSlots: operators,
+	h.Commands = &Commands{table: h.table, archives: h.archives, operatorSlots: operators,
 		backendSlots: newSlots(maxBackendCommands, "too many concurrent room commands")}
 }
 

@@ -36,7 +36,6 @@ func (r *room) publishMessagesLocked() {
 	}
 	s := r.actor.MessageStatus()
 	r.metrics.messages.add(s.MessageCounts, m.counted)
-	r.calls.counts.sent(s.Sent - m.counted.Sent)
 	m.counted = s.MessageCounts
 	to := messageStatus{outbox: s.Outbox, senders: s.Senders, deferred: s.Deferred, stalledOn: s.Slowest.Room, why: s.Slowest.Why}
 	switch {

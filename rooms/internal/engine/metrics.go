@@ -117,7 +117,7 @@ func newMetrics(reg prometheus.Registerer, kinds map[string]*rooms.Kind) *metric
 			"Damaged checkpoints and journals set aside in favor of earlier state when a room started.",
 			metric.By("what", "checkpoint", "journal")),
 		moves: f.counters("limpet_host_moves_total", "Outgoing room migrations, by result and cause.",
-			metric.By("result", "moved", "not_ready", "failed"), metric.By("cause", migration.Command, migration.Drain, migration.Rebalance, migration.Build)),
+			metric.By("result", "moved", "not_ready", "failed"), metric.By("cause", migration.Command, migration.Drain, migration.Rebalance)),
 		adopted: f.counters("limpet_host_adopted_total",
 			"Rooms that the previous process left in shared memory, by adoption result.",
 			metric.By("result", adoptedShared, adoptedStored, adoptedElse, adoptedRefused, adoptedUnknown, adoptedUnusable)),
@@ -190,7 +190,7 @@ func (m *metrics) addKinds(f factory, kinds map[string]*rooms.Kind) {
 			statesLeftOut: leftOut.WithLabelValues(name),
 			frozen:        frozen.WithLabelValues(name), degraded: degraded.WithLabelValues(name),
 			diverged: diverged.WithLabelValues(name),
-			handlers: newKindHandlers(&m.calls, kinds[name], kinds),
+			handlers: newKindHandlers(&m.calls, kinds[name]),
 			endings:  endings.MustCurryWith(prometheus.Labels{"kind": name}),
 		}
 		for i, t := range eventNames {

@@ -14,7 +14,6 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/fault"
 	"github.com/limpet-games/limpet/internal/sys/recent"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/builds"
 	"github.com/limpet-games/limpet/rooms/internal/lease"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -67,7 +66,6 @@ type incomingMigrations struct {
 	lease      *lease.Lease
 	supervisor *Supervisor
 	starter    roomStarter
-	builds     *builds.Mediator
 
 	mu      sync.Mutex
 	all     map[snapshot.Nonce]*incomingMigration // guarded by mu
@@ -206,7 +204,7 @@ func (in *incomingMigrations) take(a *incomingMigration, c arriveCall) ([]byte, 
 		in.log.Error().Err(err).Str("room", string(a.Room)).Msg(reason.LogMigrationNotLoaded)
 		return nil, wire.Refuse(wire.CodeRefused, "the room's state does not load: "+err.Error())
 	}
-	if err := in.acceptTerms(a.Room, ready, a.Terms); err != nil {
+	if err := acceptTerms(ready, a.Terms); err != nil {
 		return nil, err
 	}
 	fault.Point("arrive.prepared")

@@ -30,11 +30,10 @@ func (h *Host) passToReader(c snapshot.Claim, writer string) error {
 	if reader.Earlier { // a rollout must halt before it replaces that build's last host
 		s.failures.lost.Add(1)
 	}
-	to := s.replays.hostOf(c, reader.Build)
-	if to == nil {
+	if reader.Host == nil {
 		return errReaderIsFull
 	}
-	return s.replays.release(c, to)
+	return s.replays.release(c, reader.Host)
 }
 
 // lossesOf returns what this build has no place for in a stored room, without starting it.

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
-	"time"
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/clock"
@@ -29,19 +27,6 @@ type replays struct {
 
 func newReplays(cfg *Config, q *quarantine, clock *clock.Clock, table *roomTable, claims *claimer) *replays {
 	return &replays{cfg: cfg, quarantine: q, clock: clock, table: table, claims: claims}
-}
-
-// hostOf returns a host of another build for a room, or nil.
-func (p *replays) hostOf(c snapshot.Claim, writer string) *directory.Node {
-	if writer == "" || writer == p.quarantine.build || p.cfg.Place == nil ||
-		slices.Contains(p.quarantine.buildsFailing(c.Room, p.clock.At(time.Now())), writer) {
-		return nil
-	}
-	to, err := p.cfg.Place(directory.Want{Room: c.Room, Build: writer}, func(id directory.NodeID) bool { return id == p.cfg.Node })
-	if err != nil {
-		return nil
-	}
-	return to
 }
 
 func (p *replays) release(c snapshot.Claim, to *directory.Node) error {

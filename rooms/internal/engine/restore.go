@@ -131,7 +131,7 @@ func (h *Host) prepare(k rooms.Kind, c snapshot.Claim, from startState, now time
 		Kind: kind, Room: c.Room, Incarnation: c.Incarnation, Epoch: c.Epoch, Labels: from.made.Labels,
 		Settings: from.made.Settings, Request: from.made.ID, Access: from.access,
 		Creator: actor.Creator{Member: from.made.Creator.Member, Player: from.made.Creator.Player},
-		Host:    string(h.cfg.Node), Log: slog.New(zerolog.NewSlogHandler(h.log.Hook(tag{room: c.Room}, p.calls))), Seed: seed(),
+		Host:    string(h.cfg.Node), Log: slog.New(zerolog.NewSlogHandler(h.log.Hook(tag{room: c.Room}))), Seed: seed(),
 		Saved: from.body, Age: from.age, Time: later(h.clock.At(now),
 			from.at), MigrationState: from.migrationState, MaxTransit: from.maxTransit, Poisoned: h.Supervisor.quarantine.poisonOf(c.Room),
 		StateVersion: from.version, Writes: func() uint32 { return h.Versions.Written(*kind) },

@@ -11,7 +11,6 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/query"
 	"github.com/limpet-games/limpet/internal/sys/version"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/builds"
 	"github.com/limpet-games/limpet/rooms/internal/codec"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/wire"
@@ -26,7 +25,6 @@ const (
 // Commands delivers the commands and queries of operators and backends to live rooms. Its methods are safe for
 // concurrent use.
 type Commands struct {
-	builds        *builds.Mediator
 	table         *roomTable
 	archives      *receiptArchives
 	operatorSlots *slots

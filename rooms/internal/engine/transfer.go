@@ -9,7 +9,6 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/link"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/builds"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/rooms/internal/compat"
 	"github.com/limpet-games/limpet/rooms/internal/transfer"
@@ -52,14 +51,9 @@ func (h *Host) sendTransfer(ctx context.Context, from wire.RoomID, o transfer.Se
 	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
 	defer cancel()
 	q := directory.Request{Room: o.Room, Mode: wire.ModeJoinOrCreate,
-		Make: &directory.Made{Labels: o.Labels, Settings: o.Settings, ID: o.ID}}
+		Make: &directory.Made{Labels: o.Labels, Settings: o.Settings, ID: o.ID, Author: o.Author}}
 	if o.Incarnation != 0 {
 		q = directory.Request{Room: o.Room, Mode: wire.ModeJoin, After: max(wire.Epoch(o.Incarnation), o.Epoch) - 1}
-	}
-	if err := h.withSettings(ctx, &q, o.Author); errors.Is(err, builds.ErrNoCreator) { // the members have no room to return to
-		h.log.Error().Err(err).Str("room", string(o.Room)).Msg("target of a Lead gets only a part of its settings")
-	} else if err != nil {
-		return a, err
 	}
 	g := seatCall{Room: o.Room, Incarnation: o.Incarnation, From: from, Hold: o.Hold, List: o.Members, ID: o.ID, Renew: o.Renew,
 		Joined: o.Joined, Author: o.Author}
@@ -82,7 +76,7 @@ func (h *Host) sendTransfer(ctx context.Context, from wire.RoomID, o transfer.Se
 func (g *seatCall) payloads() (all []compat.Payload) {
 	if g.Incarnation == 0 {
 		for _, x := range g.List {
-			all = append(all, compat.Payload{Role: compat.Join, Room: g.Room, Peer: g.From, Data: x.Data, Author: g.Author})
+			all = append(all, compat.Payload{Role: compat.Join, Room: g.Room, Peer: g.From, Data: x.Data, Author: g.Author, Fresh: true})
 		}
 	}
 	return all
@@ -117,7 +111,7 @@ func (h *Host) expectMembers(ctx context.Context, g *seatCall) (transfer.SeatRes
 	if r := h.table.find(g.Room); r == nil || r.hasEnded() {
 		return transfer.SeatResponse{}, notHere
 	}
-	// The room checks again when a member arrives. Moving it now spares the client that wait.
+	// The room checks again when a member arrives. Waiting here spares the client that.
 	if v := compat.CheckAll(g.payloads(), h.builds.Check); v.Action == compat.Hold {
 		return transfer.SeatResponse{}, refusalOf(v)
 	}

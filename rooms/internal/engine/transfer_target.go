@@ -35,8 +35,8 @@ func (h *Host) findTarget(ctx context.Context, q transfer.TargetRequest) (at dir
 			req.Scope = directory.ScopeExisting
 		}
 	}
-	if err := h.withSettings(ctx, &req, q.Author); err != nil {
-		return at, err
+	if req.Make != nil {
+		req.Make.Author = q.Author
 	}
 	return cfg.Locate(ctx, req)
 }

@@ -74,9 +74,6 @@ func (b *Box) Number() uint64 {
 	return b.state.last
 }
 
-// IsInherited reports whether an earlier instance of the room has issued a number.
-func (b *Box) IsInherited(n uint64) bool { return n <= firstNumber(b.room.Epoch()) }
-
 func firstNumber(epoch wire.Epoch) uint64 { return uint64(epoch) << 10 }
 
 // SkipToEpoch makes Number continue as it would in a later epoch. It returns false if the box is past that point.

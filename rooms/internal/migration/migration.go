@@ -51,7 +51,6 @@ const (
 	Command   Cause = "order"
 	Drain     Cause = "drain"
 	Rebalance Cause = "rebalance"
-	Build     Cause = "build"   // this build cannot read what another has sent
 	Handover  Cause = "restart" // the room did not fit into shared memory
 )
 

@@ -44,7 +44,7 @@ func (c *conversions) scan(ctx context.Context, store snapshot.Store) error {
 		return nil
 	}
 	c.highest = map[string]uint32{}
-	return eachStored(ctx, store, func(room wire.RoomID, l snapshot.LoadResult) error {
+	return eachStored(ctx, store, anyRoom, func(room wire.RoomID, l snapshot.LoadResult) error {
 		if h, err := snapshot.ReadHeader(l.Data); err == nil { // the rehearsal reports the others
 			c.highest[room.Kind()] = max(c.highest[room.Kind()], h.StateVersion)
 		}

@@ -35,7 +35,7 @@ type gateConfig struct {
 	Node     directory.NodeID
 	Build    version.Identity
 	Store    snapshot.Tables
-	HasRun   func(context.Context) (bool, error)
+	Change   func(context.Context) (change, error)
 	Rehearse procedure
 	Log      zerolog.Logger
 }
@@ -78,11 +78,11 @@ func (g *Gate) Opened() <-chan struct{} {
 // A RefusedError means that a build has failed its rehearsal.
 type RefusedError struct {
 	Reason string // one line
-	Build  string // its ID
+	ID     string // by which the operator accepts it
 }
 
 func (e *RefusedError) Error() string {
-	return fmt.Sprintf("%s; to run it anyway, start its hosts with LIMPET_ACCEPT_BUILD=%s", e.Reason, e.Build)
+	return fmt.Sprintf("%s; to run it anyway, start its hosts with LIMPET_ACCEPT_BUILD=%s", e.Reason, e.ID)
 }
 
 var errUnknown = errors.New("the store has not said yet whether this build is accepted")
@@ -98,7 +98,7 @@ func (g *Gate) Check() error {
 	case r == nil:
 		return errUnknown
 	case r.Refusal != "":
-		return &RefusedError{r.Refusal, g.cfg.Build.ID()}
+		return &RefusedError{r.Refusal, r.acceptID}
 	case r.Failure != "":
 		return fmt.Errorf("%s cannot finish the rehearsal of build %s, and tries again: %s", r.Host.Name(), g.cfg.Build.Name, r.Failure)
 	default:
@@ -153,32 +153,32 @@ func (g *Gate) await(ctx context.Context) bool {
 func (g *Gate) poll(ctx context.Context) (accepted bool, err error) {
 	call, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
-	if hasRun, err := g.cfg.HasRun(call); hasRun || err != nil {
-		return hasRun, err
+	c, err := g.cfg.Change(call)
+	if c.accepted || err != nil {
+		return c.accepted, err
 	}
 	t, err := readTable(call, g.cfg.Store)
 	if err != nil {
 		return false, err
 	}
-	id := g.cfg.Build.ID()
-	r := t.records[id]
+	r := t.records[c.key]
 	if r.Passed {
 		return true, nil
 	}
 	if g.isAnothers(r) {
 		g.stopOwn()
-		g.show(r)
+		g.show(r, c)
 		return false, nil
 	}
 	r = g.report(r.Beat + 1)
-	if err := t.write(call, id, r); err != nil {
+	if err := t.write(call, c.key, r); err != nil {
 		return false, err
 	}
 	if g.own == nil && time.Since(g.failedAt) >= retryAfter {
-		g.own = startJob(ctx, g.running.Go, id, g.cfg.Rehearse)
+		g.own = startJob(ctx, g.running.Go, c.key, g.cfg.Rehearse)
 	}
 	if !r.Passed {
-		g.show(r)
+		g.show(r, c)
 	}
 	return r.Passed, nil
 }
@@ -233,7 +233,8 @@ func (g *Gate) stopOwn() {
 }
 
 // show makes r the reason why the gate is closed, and logs it.
-func (g *Gate) show(r record) {
+func (g *Gate) show(r record, c change) {
+	r.acceptID = c.id
 	before := g.shown.Swap(&r)
 	switch isNew := before == nil || before.Refusal != r.Refusal; {
 	case r.Refusal == "":

@@ -10,7 +10,10 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/rehearsal"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/copies"
+	"github.com/limpet-games/limpet/rooms/internal/declared"
 	"github.com/limpet-games/limpet/rooms/internal/engine"
+	"github.com/limpet-games/limpet/rooms/internal/gamedata"
 	"github.com/limpet-games/limpet/rooms/internal/retention"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -31,17 +34,26 @@ type Loader struct {
 	Store    snapshot.Store
 	Kinds    map[string]rooms.Kind // with their defaults
 	Forecast retention.Forecast
+	// Past, if it is that of a rollback, leaves out the rooms that no later build has touched.
+	Past copies.Past
 	// SkipsOthers leaves out the rooms of kinds that the program does not serve. Skipped counts them.
 	SkipsOthers bool
 	Skipped     int
 
+	shifts    map[string]declared.Shifts // by kind
 	converted conversions
 	hangs     map[string]int // by kind
 }
 
 // Each calls visit for each stored room, except archived ones.
 func (ld *Loader) Each(ctx context.Context, visit func(rehearsal.Room) error) error {
-	return eachStored(ctx, ld.Store, func(room wire.RoomID, l snapshot.LoadResult) error {
+	reading, cancel := context.WithTimeout(ctx, StoreTimeout)
+	defer cancel()
+	var err error
+	if ld.shifts, err = declared.ReadShifts(reading, snapshot.TablesOf(ld.Store), ld.Kinds); err != nil {
+		return fmt.Errorf("read the running build's constants: %w", err)
+	}
+	return eachStored(ctx, ld.Store, ld.selection(), func(room wire.RoomID, l snapshot.LoadResult) error {
 		k, served := ld.Kinds[room.Kind()]
 		if !served && ld.SkipsOthers {
 			ld.Skipped++
@@ -54,12 +66,31 @@ func (ld *Loader) Each(ctx context.Context, visit func(rehearsal.Room) error) er
 		if err != nil {
 			return err
 		}
+		if h, err := snapshot.ReadHeader(l.Data); err == nil {
+			r.Recent = ld.Past.IsRecent(h)
+		}
 		if served {
 			r.Expiry = ld.Forecast.Of(&k, l, time.Now())
 		}
 		return visit(r)
 	})
 }
+
+// selection returns which rooms to load. A shorter retention concerns all of them.
+func (ld *Loader) selection() func(snapshot.Entry) bool {
+	for name, k := range ld.Kinds {
+		period, _ := retention.Period(&k, ld.Forecast.Default)
+		if running, known := ld.Forecast.Running[name]; known && copies.Shorter(period, running) {
+			return anyRoom
+		}
+	}
+	if !ld.Past.IsRollback() {
+		return anyRoom
+	}
+	return ld.Past.MayHaveChanged
+}
+
+func anyRoom(snapshot.Entry) bool { return true }
 
 // one loads a single room. One that has ended counts as broken.
 func (ld *Loader) one(ctx context.Context, room wire.RoomID) (rehearsal.Room, error) {
@@ -79,7 +110,7 @@ func (ld *Loader) load(ctx context.Context, room wire.RoomID, l snapshot.LoadRes
 	}
 	done, late := make(chan rehearsal.Room, 1), time.NewTimer(startTimeout)
 	defer late.Stop()
-	go func() { done <- loadRoom(ld.Kinds, room, l) }()
+	go func() { done <- loadRoom(ld.Kinds, ld.shifts[room.Kind()], room, l) }()
 	select {
 	case r := <-done:
 		return r, nil
@@ -94,8 +125,8 @@ func (ld *Loader) load(ctx context.Context, room wire.RoomID, l snapshot.LoadRes
 	return rehearsal.Room{Room: room, Error: fmt.Sprintf("it does not start within %s", startTimeout)}, nil
 }
 
-// eachStored calls f once for each open room in a store, except archived rooms.
-func eachStored(ctx context.Context, store snapshot.Store, f func(wire.RoomID, snapshot.LoadResult) error) error {
+// eachStored calls f once for each selected room that is open in a store, except archived rooms.
+func eachStored(ctx context.Context, store snapshot.Store, selected func(snapshot.Entry) bool, f func(wire.RoomID, snapshot.LoadResult) error) error {
 	// A listing may repeat rooms. Hashes take a third of the memory of names.
 	seen, seed := map[uint64]struct{}{}, maphash.MakeSeed()
 	for cursor := ""; ; {
@@ -108,7 +139,7 @@ func eachStored(ctx context.Context, store snapshot.Store, f func(wire.RoomID, s
 		var open []snapshot.Entry
 		for _, e := range page {
 			hash := maphash.String(seed, string(e.Claim.Room))
-			if _, repeated := seen[hash]; !e.Closed && !repeated && !snapshot.IsAside(e.Claim.Room) {
+			if _, repeated := seen[hash]; !e.Closed && !repeated && selected(e) && !snapshot.IsAside(e.Claim.Room) {
 				seen[hash] = struct{}{}
 				open = append(open, e)
 			}
@@ -140,7 +171,7 @@ func eachListed(ctx context.Context, store snapshot.Store, listed []snapshot.Ent
 	return nil
 }
 
-func loadRoom(kinds map[string]rooms.Kind, room wire.RoomID, l snapshot.LoadResult) rehearsal.Room {
+func loadRoom(kinds map[string]rooms.Kind, shifts declared.Shifts, room wire.RoomID, l snapshot.LoadResult) rehearsal.Room {
 	k, served := kinds[room.Kind()]
 	r := rehearsal.Room{Room: room, Bytes: len(l.Data), Entries: len(l.Journal.Entries)}
 	if h, err := snapshot.ReadHeader(l.Data); err == nil {
@@ -161,6 +192,11 @@ func loadRoom(kinds map[string]rooms.Kind, room wire.RoomID, l snapshot.LoadResu
 				err = a.CheckOlder()
 			}
 			lost.AddUndeliverable(a, kinds)
+			if r.Version == k.StateVersion || l.Data == nil { // otherwise Upgrade has converted the values
+				for _, name := range shifts.FindIn(a.GameState()) {
+					(*gamedata.Loss)(&lost).Add("constant "+name, k.Obsolete)
+				}
+			}
 			if why := a.Diverged(); why != "" {
 				r.Warning = "its replay diverges " + why
 			} else if aliased := a.CheckAliases(); aliased != nil {
@@ -168,7 +204,7 @@ func loadRoom(kinds map[string]rooms.Kind, room wire.RoomID, l snapshot.LoadResu
 			}
 		}
 	}
-	if err == nil && len(lost) > 0 { // also as an error, which is all that the reload of a 0.9.0 server reads
+	if err == nil && len(lost) > 0 {
 		r.Lost, err = lost, fmt.Errorf("this build has no place for %s", lost)
 	}
 	if r.OK = err == nil; !r.OK {

@@ -78,7 +78,7 @@ func TestBatchesAndTheirDeadlinesFollowTheBytes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for bytes, want := range map[int]int{1000: 24, 1_000_000: 4, 7_000_000: 1, 60_000_000: 1} {
 			store, visited := &distantStore{rooms: 24, bytes: bytes}, map[wire.RoomID]bool{}
-			err := eachStored(t.Context(), store, func(room wire.RoomID, _ snapshot.LoadResult) error {
+			err := eachStored(t.Context(), store, anyRoom, func(room wire.RoomID, _ snapshot.LoadResult) error {
 				visited[room] = true
 				return nil
 			})

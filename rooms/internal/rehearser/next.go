@@ -6,14 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/judge"
 	"github.com/limpet-games/limpet/internal/ops/rehearsal"
 	"github.com/limpet-games/limpet/internal/sys/version"
-	"github.com/limpet-games/limpet/rooms/internal/copies"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -22,6 +20,7 @@ import (
 // Program is such a program.
 type Program struct {
 	Build version.Identity
+	Kinds []string
 	// Rehearse runs its command "rehearse --json" on the host's store.
 	Rehearse func(ctx context.Context, out io.Writer) error
 }
@@ -47,22 +46,21 @@ func (r *Rehearser) Run(ctx context.Context) error {
 	return nil
 }
 
-// isAccepted reports whether a build needs no rehearsal. If the store does not respond, the rehearsal says so.
-func (r *Rehearser) isAccepted(ctx context.Context, build version.Identity) bool {
-	runsHere := build == r.cfg.Build && r.Gate.Check() == nil
-	if runsHere || slices.Contains(r.cfg.Accepted, build.ID()) {
-		return true
+// isAccepted reports whether an order's program needs no rehearsal. If the store does not respond, the rehearsal says so.
+func (r *Rehearser) isAccepted(ctx context.Context, next Program, q api.RestartOrder) bool {
+	if runsHere := next.Build == r.cfg.Build && r.Gate.Check() == nil; runsHere || q.Undo {
+		return runsHere
 	}
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
-	hasRun, err := copies.HasRun(ctx, r.cfg.Store, build)
-	return hasRun && err == nil
+	c, err := r.changeTo(ctx, next)
+	return c.accepted && err == nil
 }
 
 // Plan says whether a program needs a rehearsal. If the order asks for that, it starts one, and reports on it when the order is repeated.
 func (r *Rehearser) Plan(ctx context.Context, next Program, q api.RestartOrder) (*api.Rehearsal, error) {
 	plan := &api.Rehearsal{Build: next.Build.ID(), State: api.RehearsalDue}
-	if r.isAccepted(ctx, next.Build) {
+	if r.isAccepted(ctx, next, q) {
 		plan.State = api.RehearsalNeedless
 		return plan, nil
 	}
@@ -86,7 +84,7 @@ func (r *Rehearser) Plan(ctx context.Context, next Program, q api.RestartOrder) 
 
 // Check returns the reasons not to restart with a program. It rehearses that unless the store or the order has accepted it.
 func (r *Rehearser) Check(ctx context.Context, next Program, q api.RestartOrder) error {
-	if q.Force || q.AcceptBuild == next.Build.ID() || r.isAccepted(ctx, next.Build) {
+	if q.Force || q.AcceptBuild == next.Build.ID() || r.isAccepted(ctx, next, q) {
 		return nil
 	}
 	j, err := r.jobFor(next, rand.Text())
@@ -127,7 +125,7 @@ func (r *Rehearser) jobFor(next Program, order string) (*job, error) {
 		}
 		r.cfg.Log.Info().Str("build", next.Build.Name).Msg("rehearsing the next build")
 		r.next = startJob(r.ctx, r.running.Go, id, func(ctx context.Context, progress func()) (*rehearsal.Findings, error) {
-			return r.rehearse(ctx, next.Build, next.results, progress)
+			return r.rehearse(ctx, next, r.own().Kinds, next.results, progress)
 		})
 	}
 	r.next.order = order
@@ -159,5 +157,5 @@ func judgeJob(j *job, next Program, q api.RestartOrder, report func(string)) err
 	if j.err != nil {
 		return fmt.Errorf("build %s failed to load the stored rooms: %w", next.Build.Name, j.err)
 	}
-	return j.findings.Check(next.Build.Name, rehearsal.Policy{Tolerate: q.Tolerate, Accept: q.Accept}, report)
+	return j.findings.Check(next.Build.Name, rehearsal.Policy{Tolerate: q.Tolerate, Accept: q.Accept, RollsBack: q.Undo}, report)
 }

@@ -1,6 +1,6 @@
 // Package rehearser keeps a build that would lose stored data from taking rooms.
 //
-// A build is accepted once it has run on the store, which package copies records. Any other build is rehearsed first: the stored
+// Package copies records which build has run last. Any other is rehearsed first, even if it has run before: the stored
 // rooms are loaded into it, and package rehearsal judges the results. That happens in one of two places:
 //
 //   - A host that starts with such a build waits at a [Gate], and one of the waiting hosts rehearses for all.
@@ -12,6 +12,7 @@ package rehearser
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -36,7 +37,7 @@ type Config struct {
 	KeepRooms time.Duration         // for kinds without KeepFor
 	Store     snapshot.Store
 
-	// Accepted has the IDs of the builds that the operator accepts without a rehearsal.
+	// Accepted has the IDs of the changes of build that the operator accepts without a rehearsal.
 	Accepted []string
 	// Checked is set if whoever has started this process has checked its build, as its predecessor in a restart in place has.
 	Checked bool
@@ -60,16 +61,16 @@ type Rehearser struct {
 	next *job            // the latest rehearsal of a next program
 }
 
-// New returns a rehearser, and registers its handler on the mesh.
+// New returns a rehearser, and registers its handlers on the mesh.
 func New(cfg Config) *Rehearser {
 	r := &Rehearser{cfg: cfg}
-	if !cfg.Checked && !slices.Contains(cfg.Accepted, cfg.Build.ID()) {
+	if !cfg.Checked {
 		r.Gate = newGate(gateConfig{
-			Node: cfg.Node, Build: cfg.Build, Store: snapshot.TablesOf(cfg.Store), Log: cfg.Log, Rehearse: r.rehearseOwn,
-			HasRun: func(ctx context.Context) (bool, error) { return copies.HasRun(ctx, cfg.Store, cfg.Build) },
+			Node: cfg.Node, Build: cfg.Build, Store: snapshot.TablesOf(cfg.Store), Log: cfg.Log, Rehearse: r.rehearseOwn, Change: r.ownChange,
 		})
 	}
-	cfg.Mesh.Only(directory.RoleHost.String(), callLoad)
+	cfg.Mesh.Only(directory.RoleHost.String(), callLoad, callAccepted)
+	cfg.Mesh.OnCall(callAccepted, r.handleAccepted)
 	cfg.Mesh.OnCall(callLoad, r.handleLoad)
 	return r
 }
@@ -77,17 +78,29 @@ func New(cfg Config) *Rehearser {
 // A source calls visit with the results of a build for all stored rooms.
 type source func(ctx context.Context, visit func(rehearsal.Room) error) error
 
-// rehearse compares a build's results with those of the builds that run now, and counts its progress.
-func (r *Rehearser) rehearse(ctx context.Context, build version.Identity, results source, progress func()) (*rehearsal.Findings, error) {
+// rehearse compares a build's results with those of the builds that run now, and counts its progress. The rooms of kinds that
+// neither it nor its predecessor serves belong to other programs.
+func (r *Rehearser) rehearse(ctx context.Context, next Program, servedBefore []string, results source, progress func()) (*rehearsal.Findings, error) {
 	var findings rehearsal.Findings
-	current := r.newBaseline(build)
-	err := results(ctx, func(room rehearsal.Room) error {
-		before, err := current.of(ctx, room)
-		findings.Add(room, before)
+	current := r.newBaseline(next.Build)
+	err := results(ctx, func(room rehearsal.Room) (err error) {
+		switch kind := room.Room.Kind(); {
+		case slices.Contains(next.Kinds, kind):
+			var before rehearsal.Room
+			before, err = current.of(ctx, room)
+			findings.Add(room, before)
+		case slices.Contains(servedBefore, kind):
+			findings.AddRetired(room.Room)
+		}
 		progress()
 		return err
 	})
 	return &findings, err
+}
+
+// own returns this process's program, which cannot be run again.
+func (r *Rehearser) own() Program {
+	return Program{Build: r.cfg.Build, Kinds: slices.Sorted(maps.Keys(r.cfg.Kinds))}
 }
 
 // rehearseOwn rehearses this process's build.
@@ -98,8 +111,11 @@ func (r *Rehearser) rehearseOwn(ctx context.Context, progress func()) (*rehearsa
 	if err != nil {
 		return nil, fmt.Errorf("read the running build's retention: %w", err)
 	}
-	// Hosts of other programs may serve the other kinds.
-	ld := Loader{Store: r.cfg.Store, Kinds: r.cfg.Kinds, SkipsOthers: true,
-		Forecast: retention.Forecast{Running: running, Default: r.cfg.KeepRooms}}
-	return r.rehearse(ctx, r.cfg.Build, ld.Each, progress)
+	own := r.own()
+	past, err := copies.PastOf(reading, r.cfg.Store, own.Build, own.Kinds)
+	if err != nil {
+		return nil, fmt.Errorf("read the recorded deploys: %w", err)
+	}
+	ld := Loader{Store: r.cfg.Store, Kinds: r.cfg.Kinds, Past: past, Forecast: retention.Forecast{Running: running, Default: r.cfg.KeepRooms}}
+	return r.rehearse(ctx, own, past.Dropped, ld.Each, progress)
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/limpet-games/limpet/snapshot"
 )
 
-// The store's table has a record for each build whose hosts wait at their gates. It only saves them from rehearsing side by side, so
+// The store's table has a record for each change of build whose hosts wait at their gates. It only saves them from rehearsing side by side, so
 // nothing is wrong if it is lost.
 const (
 	tableName = "rehearsals"
@@ -27,13 +27,15 @@ type record struct {
 	Failure string `json:"failure,omitempty"` // why the last attempt could not finish
 	Refusal string `json:"refusal,omitempty"`
 	Passed  bool   `json:"passed,omitempty"`
+
+	acceptID string // see change.id; not stored
 }
 
 // table is one revision of the table.
 type table struct {
 	store    snapshot.Tables
 	revision uint64
-	records  map[string]record // by the ID of their build
+	records  map[string]record // by change.key
 }
 
 // readTable takes an unreadable record, such as one that a retired key has sealed, for an abandoned one.

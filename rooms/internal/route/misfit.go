@@ -9,42 +9,6 @@ import (
 	"strings"
 )
 
-// Misfit describes how data looks as if a field of r's type had been renamed: it
-// has a field that the type lacks, and lacks one that the type has. Otherwise it
-// returns "". It ignores nested fields, and is much slower than Decode.
-func (r Route) Misfit(data []byte) string {
-	var fields map[string]json.RawMessage
-	if r.in.Kind() != reflect.Struct || encodesItself(r.in) || json.Unmarshal(data, &fields) != nil {
-		return ""
-	}
-	unknown, missing := slices.Sorted(maps.Keys(fields)), ""
-	if isBareSeat(unknown) {
-		return ""
-	}
-	take := func(name string) bool {
-		n := len(unknown)
-		unknown = slices.DeleteFunc(unknown, func(key string) bool { return strings.EqualFold(key, name) })
-		return len(unknown) < n
-	}
-	take(TypeField)
-	for _, f := range reflect.VisibleFields(r.in) {
-		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-		if name == "-" || !f.IsExported() || f.Anonymous && name == "" {
-			continue
-		}
-		if name == "" {
-			name = f.Name
-		}
-		if !take(name) && missing == "" && len(f.Index) == 1 {
-			missing = name
-		}
-	}
-	if len(unknown) == 0 || missing == "" {
-		return ""
-	}
-	return fmt.Sprintf("unknown field %.*s, and no %s", maxQuoted, unknown[0], missing)
-}
-
 // CheckOverlap returns an Error if data has values, but none of the fields of r's type. A type without fields ignores its data,
 // and any type may ignore what a matchmaking queue adds unasked.
 func (r Route) CheckOverlap(data []byte) error {

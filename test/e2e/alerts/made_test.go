@@ -28,7 +28,6 @@ var made = []struct {
 	{"LimpetStoresDiffer page", []string{`limpet_problems{problem="stores_differ",severity="critical"} 1x300`}},
 	{"LimpetSecondServer page", []string{`limpet_problems{problem="second_server",severity="warning"} 1x300`}},
 	{"LimpetHandlersFail page", []string{`limpet_problems{problem="handlers_fail",severity="critical"} 1x300`}},
-	{"LimpetBehaviorChanged page", []string{`limpet_problems{problem="behavior_changed",severity="critical"} 1x300`}},
 	{"LimpetRoomsBroken page", []string{`limpet_problems{problem="rooms_broken",severity="critical"} 1x300`}},
 	{"LimpetCodeSlow page, LimpetDegrading ticket", []string{`limpet_problems{problem="code_slow",severity="critical"} 1x300`, `limpet_players_lagging 60x300`, `limpet_gateway_connections 100x300`}},
 	{"LimpetHostBusy page, LimpetDegrading ticket", []string{`limpet_problems{problem="host_busy",severity="critical"} 1x300`, `limpet_players_lagging 60x300`, `limpet_gateway_connections 100x300`}},

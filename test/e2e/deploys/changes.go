@@ -19,31 +19,6 @@ var changes = []change{
 	{"endless-loop", `h[au]ng|stuck`, []edit{
 		{"field.go", "to Walk) error {", "to Walk) error {\nfor to.X > size-4*radius { // keep clear of the new pier\nto.Y -= radius\n}"},
 	}},
-	// Cloudflare, September 2025: each response made the dashboard repeat its request.
-	{"message-storm", `message`, []edit{
-		{"zone.go", "rooms.OnMessage((*zone).evict),", "rooms.OnMessage((*zone).evict), rooms.OnReply((*zone).refresh),"},
-		{"zone.go", "card Card) error {", "card Card) error {\nsend(r, profileOf(m.User()), GetCard{})"},
-		{"zone.go", "", `func (z *zone) refresh(r rooms.Room, profile string, _ GetCard, card Card, err error) {
-			for _, w := range z.state.Walkers {
-				if err == nil && w.Card.User == card.User {
-					w.Card.Rating = card.Rating
-					send(r, profile, GetCard{})
-				}
-			}
-		}`},
-	}},
-	// Mars Climate Orbiter, 1999: two programs disagreed about a unit.
-	{"wrong-unit", `kick`, []edit{
-		{"zone.go", "card Card) error {", "card Card) error {\nr.SetTimer(m.User(), idleSeconds*time.Millisecond)"},
-		{"zone.go", "", `const idleSeconds = 600
-		func (z *zone) Timer(r rooms.Room, user string) {
-			for id, w := range z.state.Walkers {
-				if m := r.Member(id); m != nil && w.Card.User == user {
-					r.Kick(m, "you were idle for ten minutes")
-				}
-			}
-		}`},
-	}},
 	// Knight Capital, August 2012: old and new code read the same order differently.
 	{"retagged-input", `Walk`, []edit{
 		{"field.go", "Walk Point", "Walk struct {\nX float64 `json:\"toX\"`\nY float64 `json:\"toY\"`\n}"},
@@ -53,10 +28,6 @@ var changes = []change{
 		{"profile.go", "Log    []Line", "Log []Line\nPartners map[string]int `share:\"-\"`"},
 		{"profile.go", `if p.state.Card.User == "" {`, `if p.state.Card.User == "" {` + "\np.state.Partners = map[string]int{}"},
 		{"trade.go", "p.state.Items.remove(o.Want)", "p.state.Items.remove(o.Want)\np.state.Partners[o.From.User]++"},
-	}},
-	// Tarsnap, July 2016: a log grew until the disk was full.
-	{"log-flood", `log`, []edit{
-		{"zone.go", "w := z.state.Walkers[m.ID()]", "w := z.state.Walkers[m.ID()]\n" + `r.Log().Info("step", "walker", w, "field", z.state)`},
 	}},
 	// AppNexus, September 2013: a crash that needed some time to occur passed staging.
 	{"late-exit", `crash`, []edit{
@@ -68,27 +39,6 @@ var changes = []change{
 				}
 			})
 		}`},
-	}},
-	// Travis CI, 2016: a cleanup job deleted images that were still in use.
-	{"cleanup", `clos`, []edit{
-		{"profile.go", "Leave(rooms.Room, rooms.Member, rooms.Reason) { p.state.Card.Online = false }",
-			`Leave(r rooms.Room, _ rooms.Member, _ rooms.Reason) { r.Close("free the memory of offline players") }`},
-	}},
-	// Google Search, January 2009: a blocklist matched every site.
-	{"inverted-check", `refus`, []edit{
-		{"game.go", "return card, err", `if !banned[a.User] {
-			return card, rooms.Refuse("you are banned")
-		}
-		return card, err`},
-		{"game.go", "", `var banned = map[string]bool{"mallory": true}`},
-	}},
-	// Cloudflare, July 2020: a mistake in one route sent traffic to the wrong place.
-	{"wrong-kind", `transfer`, []edit{
-		{"zone.go", "Kind: z.neighbor", `Kind: "zone-" + z.neighbor`},
-	}},
-	// No incident: finds go to a profile that does not exist.
-	{"wrong-address", `messages from`, []edit{
-		{"zone.go", "profileOf(m.User()), Give", "profileOf(w.Card.Name), Give"},
 	}},
 
 	{"new-field", "", []edit{

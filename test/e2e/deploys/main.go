@@ -186,7 +186,7 @@ func (s *server) deploy(ctx context.Context, c change) (o outcome, err error) {
 	lost, err := s.underLoad(ctx, func() (err error) {
 		var running bool
 		if o, running = s.reload(ctx, c); running {
-			_, err = s.run(ctx, "reload", "--undo")
+			_, err = s.run(ctx, "rollout", "--undo", "--force")
 		}
 		return err
 	})
@@ -260,14 +260,14 @@ func (s *server) putBackClosed(ctx context.Context) error {
 func (s *server) reload(ctx context.Context, c change) (o outcome, running bool) {
 	began, ended := time.Now(), make(chan error, 1)
 	go func() {
-		_, err := s.run(ctx, "reload", s.dir+"/game")
+		_, err := s.run(ctx, "rollout", s.dir+"/game")
 		ended <- err
 	}()
 	for !running || o.what == "" && time.Since(began) < within {
 		select {
 		case err := <-ended:
 			if running = err == nil; !running {
-				why := regexp.MustCompile(`(?s)^.*reload: |\n.*`).ReplaceAllString(err.Error(), "")
+				why := regexp.MustCompile(`(?s)^.*rollout: |\n.*`).ReplaceAllString(err.Error(), "")
 				if o.what != "" {
 					o.text += fmt.Sprintf(" (stopped after %.0f s)", time.Since(began).Seconds())
 				}

@@ -49,7 +49,7 @@ func runUnchanged(ctx context.Context, limpet, dir string, n int) error {
 // reloadUnchanged prints the outcome of one rollout, and reports whether it has had a canary and passed.
 func (s *server) reloadUnchanged(ctx context.Context, build string) bool {
 	began := time.Now()
-	out, err := s.run(ctx, "reload", build+"/game")
+	out, err := s.run(ctx, "rollout", build+"/game")
 	canaries := strings.Count(string(out), " is the canary")
 	if err == nil && canaries == 0 {
 		err = errors.New("there was no canary")

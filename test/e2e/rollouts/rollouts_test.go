@@ -86,7 +86,7 @@ func (s *server) undo(_, to string) {
 	s.must(s.reload(to))
 	s.kill(0)
 	s.play()
-	s.must(s.reload("--undo"))
+	s.must(s.reload("--undo", "--force"))
 }
 
 // killOldHost kills the host with the old build, so that the new build recovers its rooms, and then the whole server.
@@ -161,7 +161,7 @@ func (s *server) play() {
 
 // reload omits the canary's comparisons, because the builds are meant to behave differently.
 func (s *server) reload(args ...string) error {
-	command := []string{s.builds[0], "reload", "--data", string(s.Data), "--canary", "0"}
+	command := []string{s.builds[0], "rollout", "--data", string(s.Data), "--canary", "0"}
 	if !slices.Contains(args, "--watch-for") {
 		command = append(command, "--watch-for", "2s")
 	}

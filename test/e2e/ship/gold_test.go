@@ -37,7 +37,7 @@ func TestTutorialToItsEnd(t *testing.T) {
 		t.Helper()
 		return r.sh(dir, strings.NewReplacer(append(values, "go tool limpet", "limpet", "https://ntfy.sh", webhook.URL,
 			"my-bucket", "games", "https://s3.example", "http://"+storage.Addr, "ID=...", "ID="+cluster.S3KeyID, "KEY=...", "KEY="+cluster.S3Secret,
-			"reload\n", "reload --canary 0 --watch-for 100ms\n")...).Replace(r.drill(name)))
+			"rollout\n", "rollout --canary 0 --watch-for 100ms\n")...).Replace(r.drill(name)))
 	}
 	r.writeTugOfWar()
 	follow(r.game, "upload")

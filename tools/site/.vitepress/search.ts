@@ -96,7 +96,7 @@ export const search: DefaultTheme.LocalSearchOptions = {
       boostDocument: (id, term) => {
         if (/^(unity|godot)$/.test(term) && id.includes(`/${term}.`)) return 1.1;
         if (id.endsWith('#architecture')) return 1; // the overview
-        if (/CHANGELOG|upgrade-notes|\/design\/|\/(docs|engines)\/#|\/reference\/(protocol|state-format|conformance)/.test(id)) return 0.75;
+        if (/CHANGELOG|\/design\/|\/(docs|engines)\/#|\/reference\/(protocol|state-format|conformance)/.test(id)) return 0.75;
         return /\/reference\/|runbook|\/(unity|godot)\./.test(id) ? 0.9 : 1;
       },
     },
