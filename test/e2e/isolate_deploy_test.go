@@ -32,8 +32,8 @@ func TestDeployIsolatedKind(t *testing.T) {
 	c := crowdOn(ctx, t, met(ctx, t, cl), "ledger", 30, 2, 2)
 	by := c.Gateways[0]
 
-	out, err := c.rollout(ctx, limpet)
-	if err != nil || strings.Count(out, " restarted, build") != 3 {
+	out, err := c.rollout(ctx, limpet, "host-1", "host-2")
+	if err != nil || strings.Count(out, " restarted, build") != 2 {
 		t.Fatalf("rollout: %v\n%s", err, out)
 	}
 	for _, h := range cl.Hosts {

@@ -103,7 +103,7 @@ func TestHostRefusesALossyBuildUntilItIsAccepted(t *testing.T) {
 	install(t, lossy, y.installed)
 	id := y.refuseColdStart()
 	y.replace(y.Hosts[0])
-	y.awaitPS("CRITICAL A new build takes no rooms.*State.Gems.*No host accepts new rooms")
+	y.awaitPS("CRITICAL A build takes no rooms.*State.Gems.*No host accepts new rooms")
 	y.replace(y.Hosts[0], "--accept-build", id)
 	y.must(y.Hosts[1].Ready(y.ctx))
 	y.wantGems(0)

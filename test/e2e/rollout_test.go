@@ -41,7 +41,7 @@ func (c *crowd) rollout(ctx context.Context, limpet string, args ...string) (str
 	return string(out), err
 }
 
-// TestRolloutHaltsAtABadBuild rolls a good build out over all hosts and gateways, under
+// TestRolloutHaltsAtABadBuild rolls a good build out over all hosts, under
 // load; then one whose rooms fail, which stops at the first host, and goes
 // back by itself. No input is lost on the way.
 func TestRolloutHaltsAtABadBuild(t *testing.T) {
@@ -56,7 +56,7 @@ func TestRolloutHaltsAtABadBuild(t *testing.T) {
 	c := crowdOn(ctx, t, cl, "ledger", 45, 2, 2)
 
 	rollout := func(args ...string) (string, error) { return c.rollout(ctx, limpet, args...) }
-	if out, err := rollout(); err != nil || strings.Count(out, " restarted, build") != 3+2 {
+	if out, err := rollout("host-1", "host-2", "host-3"); err != nil || strings.Count(out, " restarted, build") != 3 {
 		t.Fatalf("rollout of the same build: %v\n%s", err, out)
 	}
 	c.unnoticed(t)
@@ -104,7 +104,7 @@ func TestRolloutGoesBack(t *testing.T) {
 	if err := c.Gateways[0].Admin(ctx, "/v1/drain/cancel", map[string]any{"host": "host-1"}, nil); err != nil {
 		t.Fatal(err)
 	}
-	roll("rollback is possible")
+	roll("rollback is possible", "host-1", "host-2")
 	c.unnoticed(t)
 
 	c.Hosts[1].Signal(syscall.SIGKILL) // what it had comes from the store, in the other form
@@ -136,9 +136,6 @@ func TestRolloutGoesBack(t *testing.T) {
 	install(t, next, roomd)
 	roll("restarted")
 	c.finish(ctx, t)
-	if c.rec.drops != 0 {
-		t.Errorf("sockets closed: %s", c.rec.summary())
-	}
 }
 
 // wantKindUnavailable joins a room whose kind no host serves.

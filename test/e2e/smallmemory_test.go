@@ -31,7 +31,7 @@ func TestRestartWithLittleSharedMemory(t *testing.T) {
 	if err != nil || !strings.Contains(string(out), "shared memory is too small for about") {
 		t.Errorf("the plan: %v\n%s", err, out)
 	}
-	if out, err := c.rollout(ctx, limpet); err != nil {
+	if out, err := c.rollout(ctx, limpet, "host-1", "host-2"); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	for _, h := range c.Hosts {

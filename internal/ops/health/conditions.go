@@ -94,7 +94,7 @@ var (
 		Do: "Deploy a fix, or the build that ran before it (on Kubernetes: helm rollback). If the loss is intended, add the name to " +
 			"Kind.Obsolete, or do as the details say."})
 	BuildRehearsing = condition(byHosts, api.Hint, "build_rehearsing", Condition{
-		Title: "A new build takes no rooms until it has been tried on the stored ones", Runbook: "LimpetBuildRefused",
+		Title: "A build takes no rooms until it has been tried on the stored ones", Runbook: "LimpetBuildRefused",
 		Do: "Wait. Its hosts get ready by themselves if no room would break or lose data."})
 	DeploysFail = condition(byHosts, api.Hint, "deploys_fail", Condition{
 		Title: "No rollout can work, because the game's program does not start beside a running host", Runbook: "LimpetBuildRefused",
