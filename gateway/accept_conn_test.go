@@ -16,6 +16,8 @@ import (
 
 	"github.com/gorilla/websocket"
 	"github.com/rs/zerolog"
+
+	"github.com/limpet-games/limpet/gateway/internal/socket/handshakes"
 )
 
 // behindBalancer trusts the test's own address, which says whose its connections are.
@@ -52,12 +54,7 @@ func (n *node) balanced(client string, cut int) (*websocket.Conn, *http.Response
 }
 
 // listening reports whether a loop waits for what a connection says first.
-func (n *node) listening() (is bool) {
-	n.pending.mu.Lock()
-	defer n.pending.mu.Unlock()
-	n.pending.eachLocked(func(k *pendingConn) { is = is || !k.upgraded })
-	return is
-}
+func (n *node) listening() bool { return n.sockets.Counts().Pending > n.Connections() }
 
 // headed writes a head together with what is written first.
 type headed struct {
@@ -106,7 +103,7 @@ func TestProxyProtocol(t *testing.T) {
 		// The balancer's own connections: a check of its health, and players of whom it says nothing.
 		for _, header := range []string{"", "PROXY UNKNOWN\r\n", "\r\n\r\n\x00\r\nQUIT\n\x20\x00\x00\x00"} {
 			if n == plain {
-				c := n.request(header + goodHandshake + "\r\n")
+				c := n.request(header + handshakes.Good + "\r\n")
 				if resp := c.response(); resp.StatusCode != http.StatusSwitchingProtocols {
 					t.Errorf("after %q: %s", header, resp.Status)
 				}
@@ -114,7 +111,7 @@ func TestProxyProtocol(t *testing.T) {
 		}
 	}
 	for _, broken := range []string{"PROXY TCP4 a b c d\r\n", "\r\n\r\n\x00\r\nQUIT\n\x31\x11\x00\x00"} {
-		c := plain.request(broken + goodHandshake + "\r\n")
+		c := plain.request(broken + handshakes.Good + "\r\n")
 		if said, err := io.ReadAll(c.r); len(said) > 0 {
 			t.Errorf("after %q: %q, %v", broken, said, err)
 		}
@@ -124,10 +121,10 @@ func TestProxyProtocol(t *testing.T) {
 
 func TestRequiredProxyProtocol(t *testing.T) {
 	n := start(t, behindBalancer, func(c *Config) { c.ProxyProtocol, c.RequireProxyProtocol = false, true })
-	if resp := n.request("PROXY TCP4 203.0.113.7 10.0.0.1 1 2\r\n" + goodHandshake + "\r\n").response(); resp.StatusCode != http.StatusSwitchingProtocols {
+	if resp := n.request("PROXY TCP4 203.0.113.7 10.0.0.1 1 2\r\n" + handshakes.Good + "\r\n").response(); resp.StatusCode != http.StatusSwitchingProtocols {
 		t.Errorf("with the header: %s", resp.Status)
 	}
-	if said, err := io.ReadAll(n.request(goodHandshake + "\r\n").r); len(said) > 0 {
+	if said, err := io.ReadAll(n.request(handshakes.Good + "\r\n").r); len(said) > 0 {
 		t.Errorf("without the header: %q, %v", said, err)
 	}
 }
@@ -138,7 +135,7 @@ func TestProxyProtocolOfStrangers(t *testing.T) {
 	var log lines
 	n := start(t, func(c *Config) { c.ProxyProtocol, c.Log = true, zerolog.New(&log) })
 	for range 2 {
-		if resp := n.request("PROXY TCP4 203.0.113.7 10.0.0.1 1 2\r\n" + goodHandshake + "\r\n").response(); resp.StatusCode != http.StatusBadRequest {
+		if resp := n.request("PROXY TCP4 203.0.113.7 10.0.0.1 1 2\r\n" + handshakes.Good + "\r\n").response(); resp.StatusCode != http.StatusBadRequest {
 			t.Errorf("%s", resp.Status)
 		}
 	}

@@ -35,7 +35,7 @@ func TestDevelopmentGatewayRefusesForeignHosts(t *testing.T) {
 			for _, path := range []string{"/", "/main.ts", "/client/limpet.js", "/dev/token", "/healthz", "/?limpet-origin="} {
 				w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, path, nil)
 				r.Host = host
-				if n.serveHTTP(w, r); (w.Code == http.StatusMisdirectedRequest) != foreign {
+				if (door{n.Gateway}).ServeHTTP(w, r); (w.Code == http.StatusMisdirectedRequest) != foreign {
 					t.Errorf("%s%s: status %d", host, path, w.Code)
 				}
 			}

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"io"
 	"net"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -24,39 +22,6 @@ func TestStormOfConnections(t *testing.T) {
 		}
 		until(t, "all are there", func() bool { return n.Connections() == 40 })
 	})
-}
-
-// TestHandshakeSlots: no more than there are compute at once, and every one is given back, however handshakes end.
-func TestHandshakeSlots(t *testing.T) {
-	c := &conn{g: &Gateway{}}
-	c.g.pending.slots = handshakeSlots{make(chan struct{}, 2), new(atomic.Int32)}
-	var inside, most atomic.Int32
-	var wg sync.WaitGroup
-	for i := range 50 {
-		wg.Go(func() {
-			h := &tlsHandshake{c: c, expired: make(chan struct{})}
-			for range 20 {
-				h.acquire()
-				for n := inside.Add(1); ; {
-					if m := most.Load(); n <= m || most.CompareAndSwap(m, n) {
-						break
-					}
-				}
-				inside.Add(-1)
-				h.release()
-			}
-			if i%2 == 0 {
-				close(h.expired)
-			}
-			h.acquire()
-			h.release()
-			h.release()
-		})
-	}
-	wg.Wait()
-	if most.Load() > 2 || len(c.g.pending.slots.taken) != 0 {
-		t.Errorf("%d inside at once, %d slots kept", most.Load(), len(c.g.pending.slots.taken))
-	}
 }
 
 // TestHandshakesThatStopKeepNoPlace: connections that end, or say nothing more,
@@ -108,17 +73,4 @@ func (m *muteAfter) Read(p []byte) (int, error) {
 		return 0, io.ErrNoProgress
 	}
 	return m.Conn.Read(p)
-}
-
-func TestConnectionsWaitInTheKernelWhileTLSHandshakesQueue(t *testing.T) {
-	simulate(t, func(t testing.TB) {
-		n, began := start(t), time.Now()
-		slots := n.pending.slots
-		slots.queued.Store(int32(maxQueuedPerSlot * cap(slots.taken)))
-		time.AfterFunc(2*headerTimeout, func() { slots.queued.Add(-1) })
-		n.connect()
-		if took := time.Since(began); took < 2*headerTimeout {
-			t.Errorf("accepted after %v", took)
-		}
-	})
 }

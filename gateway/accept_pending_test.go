@@ -9,27 +9,25 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"strconv"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/limpet-games/limpet/gateway/internal/socket/handshakes"
 	"github.com/limpet-games/limpet/wire"
 )
 
 // expected is how many have not said hello.
-func (n *node) expected() int {
-	n.pending.mu.Lock()
-	defer n.pending.mu.Unlock()
-	return n.pending.n
-}
+func (n *node) expected() int { return n.sockets.Counts().Pending }
 
 // A loop answers a handshake that comes at once: no goroutine waits for the hello.
 func TestWhoComesHasNoGoroutine(t *testing.T) {
 	n := start(t)
 	var all []*rawClient
 	for range 20 {
-		c := n.request(goodHandshake + "\r\n")
+		c := n.request(handshakes.Good + "\r\n")
 		if resp := c.response(); resp.StatusCode != http.StatusSwitchingProtocols {
 			t.Fatal(resp.Status)
 		}
@@ -72,14 +70,14 @@ func TestAnAuthenticationDoesNotHoldUpTheLoop(t *testing.T) {
 		}
 	})
 	for _, verdict := range []error{nil, errors.New("no")} {
-		slow := n.request(goodHandshake + "\r\n")
+		slow := n.request(handshakes.Good + "\r\n")
 		slow.response()
 		slow.write(clientFrame(0x82, wire.Hello{Minor: wire.Minor, Token: []byte("slow")}.Append(nil)), 0)
 		slow.write(clientFrame(0x82, echo(3)), 0) // without waiting for the welcome
 		if got := <-asked; got != "slow" {
 			t.Fatal(got)
 		}
-		quick := n.request(goodHandshake + "\r\n")
+		quick := n.request(handshakes.Good + "\r\n")
 		quick.response()
 		quick.write(clientFrame(0x82, wire.Hello{Minor: wire.Minor, Token: []byte("quick")}.Append(nil)), 0)
 		if got := quick.next(); got != "frame 0x81" {
@@ -108,14 +106,7 @@ func TestWhoSaysNothingIsHungUpOn(t *testing.T) {
 	n := start(t)
 	silent, half := n.request(""), n.request("GET / HT")
 	until(t, "both are counted", func() bool { return n.counted() == 2 && n.expected() == 1 })
-	n.pending.mu.Lock()
-	n.pending.eachLocked(func(k *pendingConn) {
-		if left := time.Until(k.deadline); left > n.cfg.timeouts.header {
-			t.Errorf("%s are left", left)
-		}
-		k.deadline = time.Now()
-	})
-	n.pending.mu.Unlock()
+	n.sockets.SweepPending(time.Now().Add(n.cfg.timeouts.header))
 	if said, err := io.ReadAll(silent.r); err != nil || len(said) > 0 {
 		t.Errorf("not hung up on: %v, %q", err, said)
 	}
@@ -124,34 +115,10 @@ func TestWhoSaysNothingIsHungUpOn(t *testing.T) {
 	until(t, "none is counted", func() bool { return n.counted() == 0 })
 }
 
-func TestTheHeadsTimeBeginsWithTheConnection(t *testing.T) {
-	ln := listen(t, 0)
-	defer ln.Close()
-	far, err := net.Dial("tcp", ln.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer far.Close()
-	near, err := ln.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
-	h := &acceptedConn{headerRead: true, stream: near.(*net.TCPConn), head: []byte("GET"), deadline: time.Now().Add(10 * time.Millisecond)}
-	defer h.Close()
-	h.SetReadDeadline(time.Now().Add(time.Hour))
-	b := make([]byte, 8)
-	if k, err := h.Read(b); err != nil || string(b[:k]) != "GET" {
-		t.Errorf("%q, %v", b[:k], err)
-	}
-	if _, err := h.Read(b); !errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Errorf("the rest was waited for: %v", err)
-	}
-}
-
 // A gateway that stops waits for nobody who has not said anything.
 func TestTheEndFindsThoseWhoCome(t *testing.T) {
 	n := start(t, noLinger)
-	silent, upgraded := n.request(""), n.request(goodHandshake+"\r\n")
+	silent, upgraded := n.request(""), n.request(handshakes.Good+"\r\n")
 	upgraded.response()
 	until(t, "both are there", func() bool { return n.expected() == 2 && len(n.conns.all()) == 1 })
 	began := time.Now()
@@ -175,7 +142,7 @@ func TestTheEndFindsThoseWhoCome(t *testing.T) {
 func TestARefusalIsOfOneRequest(t *testing.T) {
 	n := start(t, limits(func(l *Limits) { l.Connections = 1 }))
 	first := n.greeted()
-	c := n.request(goodHandshake + "\r\n")
+	c := n.request(handshakes.Good + "\r\n")
 	resp := c.response()
 	io.Copy(io.Discard, resp.Body)
 	if resp.StatusCode != http.StatusServiceUnavailable || resp.Header.Get("Retry-After") == "" {
@@ -183,7 +150,7 @@ func TestARefusalIsOfOneRequest(t *testing.T) {
 	}
 	first.nc.Close()
 	until(t, "there is room", func() bool { return n.Connections() == 0 })
-	io.WriteString(c.nc, goodHandshake+"\r\n")
+	io.WriteString(c.nc, handshakes.Good+"\r\n")
 	if resp := c.response(); resp.StatusCode != http.StatusSwitchingProtocols {
 		t.Fatal(resp.Status)
 	}
@@ -201,34 +168,46 @@ func TestSocketsOfLoops(t *testing.T) {
 	must(t, listener.Control(func(fd uintptr) {
 		must(t, unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NODELAY, 0))
 	}))
-	n.greeted()
-	nc, err := n.conns.all()[0].out.newRuntimeConn()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer nc.Close()
-	raw, err := nc.(*net.TCPConn).SyscallConn()
-	if err != nil {
-		t.Fatal(err)
-	}
-	raw.Control(func(fd uintptr) {
-		for _, o := range socketOptions {
-			if got, err := unix.GetsockoptInt(int(fd), o.level, o.name); err != nil || got != o.value {
-				t.Errorf("option %d of level %d is %d (%v), want %d", o.name, o.level, got, err, o.value)
-			}
+	fd := gatewaysEnd(t, n.greeted().nc)
+	for _, o := range []struct{ level, name, value int }{
+		{unix.SOL_SOCKET, unix.SO_KEEPALIVE, 1}, {unix.IPPROTO_TCP, unix.TCP_KEEPIDLE, 15}, {unix.IPPROTO_TCP, unix.TCP_KEEPINTVL, 15},
+		{unix.IPPROTO_TCP, unix.TCP_KEEPCNT, 9}, {unix.IPPROTO_TCP, unix.TCP_NODELAY, 1},
+	} {
+		if got, err := unix.GetsockoptInt(fd, o.level, o.name); err != nil || got != o.value {
+			t.Errorf("option %d of level %d is %d (%v), want %d", o.name, o.level, got, err, o.value)
 		}
-	})
+	}
+}
+
+// gatewaysEnd returns the descriptor of the socket whose peer is client.
+func gatewaysEnd(t *testing.T, client net.Conn) int {
+	t.Helper()
+	port := func(a unix.Sockaddr, _ error) int {
+		if a, ok := a.(*unix.SockaddrInet4); ok {
+			return a.Port
+		}
+		return 0
+	}
+	open, err := os.ReadDir("/proc/self/fd")
+	must(t, err)
+	for _, entry := range open {
+		fd, _ := strconv.Atoi(entry.Name())
+		if port(unix.Getpeername(fd)) == client.LocalAddr().(*net.TCPAddr).Port && port(unix.Getsockname(fd)) == client.RemoteAddr().(*net.TCPAddr).Port {
+			return fd
+		}
+	}
+	t.Fatal("the gateway has no socket for the client")
+	return 0
 }
 
 // Players over TLS have the same send buffer.
 func TestSendBufferOverTLS(t *testing.T) {
 	a := newAuthority(t)
 	n := startTLS(t, a)
-	if _, err := n.dialTLS(a.pool(), nil); err != nil {
-		t.Fatal(err)
-	}
+	p, err := n.dialTLS(a.pool(), nil)
+	must(t, err)
 	until(t, "connected", func() bool { return len(n.conns.all()) == 1 })
-	got, err := unix.GetsockoptInt(int(n.conns.all()[0].out.fd), unix.SOL_SOCKET, unix.SO_SNDBUF)
+	got, err := unix.GetsockoptInt(gatewaysEnd(t, p.ws.NetConn()), unix.SOL_SOCKET, unix.SO_SNDBUF)
 	if want := 2 * n.limits.SendBuffer; err != nil || got != want { // the kernel doubles it
 		t.Errorf("send buffer of %d bytes (%v), want %d", got, err, want)
 	}

@@ -174,7 +174,7 @@ func TestResumesGoBeforeNewcomersOfTheirAddress(t *testing.T) {
 		for _, p := range late {
 			p.wantTurnedAway(reason.TextAddressShare)
 		}
-		if n := testutil.ToFloat64(v.metrics.perAddress.WithLabelValues("share")); n != 2 || len(v.log.with(hallAddress, "--max-connections")) != 1 {
+		if n := testutil.ToFloat64(v.metrics.PerAddress.WithLabelValues("share")); n != 2 || len(v.log.with(hallAddress, "--max-connections")) != 1 {
 			t.Errorf("%v are counted, and the log has %q", n, v.log.with(hallAddress))
 		}
 		time.Sleep(2 * time.Second)
@@ -275,25 +275,6 @@ func TestCrowdLeavesRoutesForOthers(t *testing.T) {
 		}
 		v.mustAll("others play", phones(1, "203.0.113.1"), v.play)
 		v.mustAll("join a room that has a route", hall[9:], (*phone).enter)
-	})
-}
-
-func TestCrowdLeavesDownloadsForOthers(t *testing.T) {
-	simulate(t, func(t testing.TB) {
-		v := startVenue(t, 0, func(c *Config) {
-			c.Limits.Static = 16
-		})
-		admit := func(from string) bool {
-			ok, _, _ := v.http.static.admit(v.dialTCP(), netip.MustParseAddr(from), v.limits.Static)
-			return ok
-		}
-		n := 0
-		for admit(hallAddress) {
-			n++
-		}
-		if n != 12 || !admit("203.0.113.1") {
-			t.Errorf("one address has %d of 16 connections, or another gets none", n)
-		}
 	})
 }
 

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/limpet-games/limpet/gateway/internal/socket/handshakes"
 )
 
 func TestOriginsOfNativeLibraries(t *testing.T) {
@@ -18,7 +20,7 @@ func TestOriginsOfNativeLibraries(t *testing.T) {
 			"wss://other.example": 403, "wss://game.example.other.example": 403, "ws://play.example": 403, "wss://": 403,
 			"https://game.example:8443": 403,
 		} {
-			if resp := n.request(goodHandshake + "Origin: " + origin + "\r\n\r\n").response(); resp.StatusCode != want {
+			if resp := n.request(handshakes.Good + "Origin: " + origin + "\r\n\r\n").response(); resp.StatusCode != want {
 				t.Errorf("origin %s: %s, want %d", origin, resp.Status, want)
 			}
 		}
@@ -29,11 +31,11 @@ func TestSubprotocolsInSeveralLines(t *testing.T) {
 	socketTest(t, func(t testing.TB) {
 		n := start(t)
 		const line = "Sec-WebSocket-Protocol: "
-		resp := n.request(strings.Replace(goodHandshake, line, line+"chat\r\n"+line, 1) + "\r\n").response()
+		resp := n.request(strings.Replace(handshakes.Good, line, line+"chat\r\n"+line, 1) + "\r\n").response()
 		if got := resp.Header.Get("Sec-WebSocket-Protocol"); resp.StatusCode != http.StatusSwitchingProtocols || got != "limpet.v1" {
 			t.Errorf("%s with subprotocol %q", resp.Status, got)
 		}
-		if resp := n.request(goodHandshake + line + tokenProtocol + "*\r\n\r\n").response(); resp.StatusCode != http.StatusBadRequest {
+		if resp := n.request(handshakes.Good + line + tokenProtocol + "*\r\n\r\n").response(); resp.StatusCode != http.StatusBadRequest {
 			t.Errorf("a malformed token in the second line: %s", resp.Status)
 		}
 	})

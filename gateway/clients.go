@@ -3,6 +3,8 @@ package gateway
 import (
 	"time"
 
+	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/gateway/internal/routing"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -30,40 +32,40 @@ type ClientRoom struct {
 // Clients returns up to limit connections for whose user or address hash match returns true. It waits up to
 // half a second for the round trips that it measures.
 func (g *Gateway) Clients(match func(user string) bool, limit int) (all []Client) {
-	var conns []*conn
+	var clients []*routing.Client
 	for _, c := range g.conns.all() {
 		if len(all) == limit {
 			break
 		}
 		// A connection's identity does not change after its hello.
-		if since := c.greeted.Load(); since != 0 && (match(c.id.User) || match(g.addressHash(c.from.addr()))) {
-			conns = append(conns, c)
+		if since := c.greeted.Load(); since != 0 && (match(c.id.User) || match(g.addressHash(c.Addr()))) {
+			clients = append(clients, &c.Client)
 			all = append(all, Client{
-				Conn: c.number.String(), User: c.id.User, Address: c.from.String(), Agent: c.agent.Value(),
-				Since: g.start.Add(time.Duration(since-1) * time.Second), Rooms: c.describeRooms(),
-				AddressHash: g.addressHash(c.from.addr()),
+				Conn: c.Number.String(), User: c.id.User, Address: c.Addr().String(), Agent: c.agent.Value(),
+				Since:       g.start.Add(time.Duration(since-1) * time.Second),
+				AddressHash: g.addressHash(c.Addr()),
 			})
 		}
 	}
-	g.lag.measure(conns)
-	for i, c := range conns {
-		all[i].RTT, _, _ = g.lag.roundTrip(c)
+	for i, rtt := range g.router.RoundTrips(clients) {
+		all[i].RTT = rtt
+		for _, m := range clients[i].Memberships() {
+			all[i].Rooms = append(all[i].Rooms, ClientRoom(m))
+		}
 	}
 	return all
 }
 
-func (c *conn) describeRooms() (all []ClientRoom) {
-	for _, s := range c.listSessions() { // a copy, because route.mu is locked before conn.mu
-		r := s.route
-		r.mu.RLock()
-		if s.state != joining && s.state != ended {
-			d := ClientRoom{Room: r.room, Member: s.member, Attached: s.state == live}
-			if r.host != nil {
-				d.Host = r.host.node.Name()
-			}
-			all = append(all, d)
-		}
-		r.mu.RUnlock()
-	}
-	return all
+// RoomLocation describes where this gateway's members of a room are attached.
+type RoomLocation struct {
+	At      directory.Location // current or last location; its epoch is the highest accepted
+	Passed  wire.Epoch         // the highest epoch known to have ended
+	Members int
+	Finding bool // the room's host is being looked up
+}
+
+// Where returns the location of a room, for operators. It returns false if the room has no members on this gateway.
+func (g *Gateway) Where(room wire.RoomID) (RoomLocation, bool) {
+	w, ok := g.router.Where(room)
+	return RoomLocation(w), ok
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/overload"
 	"github.com/limpet-games/limpet/internal/ops/signin"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
-	"github.com/limpet-games/limpet/internal/sys/socket"
+	sys "github.com/limpet-games/limpet/internal/sys/socket"
 	"github.com/limpet-games/limpet/internal/sys/timer"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -113,7 +113,7 @@ type Config struct {
 	Log     zerolog.Logger
 	Metrics prometheus.Registerer // may be nil
 	Alarms  *timer.Clock          // for periodic work; must outlive the gateway; nil uses Go's timers
-	Batcher *socket.Batcher       // batches socket I/O; nil makes one system call per socket
+	Batcher *sys.Batcher          // batches socket I/O; nil makes one system call per socket
 
 	timeouts timeouts // zero means defaultTimeouts
 }

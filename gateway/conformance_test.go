@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/limpet-games/limpet/gateway/internal/socket/handshakes"
 	"github.com/limpet-games/limpet/gateway/internal/ws"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -27,9 +28,6 @@ type rawClient struct {
 	nc net.Conn
 	r  *bufio.Reader
 }
-
-const goodHandshake = "GET / HTTP/1.1\r\nHost: game.example\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n" +
-	"Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Protocol: limpet.v1\r\n"
 
 // request opens a connection and sends a request.
 func (n *node) request(text string) *rawClient {
@@ -54,7 +52,7 @@ func (c *rawClient) response() *http.Response {
 // greeted is a raw client after its handshake and hello.
 func (n *node) greeted() *rawClient {
 	n.t.Helper()
-	c := n.request(goodHandshake + "\r\n")
+	c := n.request(handshakes.Good + "\r\n")
 	if resp := c.response(); resp.StatusCode != http.StatusSwitchingProtocols {
 		n.t.Fatalf("handshake: %s", resp.Status)
 	}
@@ -448,81 +446,28 @@ func TestConformanceAtOnce(t *testing.T) {
 	}
 }
 
-// handshakeCase is a request, but for its empty line, and the status of its answer.
-type handshakeCase struct {
-	request string
-	want    int
-}
-
-func handshakeCases() map[string]handshakeCase {
-	without := func(header string) string {
-		at := strings.Index(goodHandshake, header)
-		return goodHandshake[:at] + goodHandshake[at+strings.Index(goodHandshake[at:], "\n")+1:]
-	}
-	return map[string]handshakeCase{
-		"good":                       {goodHandshake, 101},
-		"with compression":           {goodHandshake + "Sec-WebSocket-Extensions: permessage-deflate; client_max_window_bits\r\n", 101},
-		"with other extensions":      {goodHandshake + "Sec-WebSocket-Extensions: permessage-deflate; server_no_context_takeover, x-webkit-deflate-frame\r\n", 101},
-		"offer 13.2":                 {goodHandshake + "Sec-WebSocket-Extensions: permessage-deflate; server_no_context_takeover; client_no_context_takeover\r\n", 101},
-		"offer 13.3":                 {goodHandshake + "Sec-WebSocket-Extensions: permessage-deflate; client_max_window_bits; server_max_window_bits=9\r\n", 101},
-		"offer 13.4":                 {goodHandshake + "Sec-WebSocket-Extensions: permessage-deflate; client_max_window_bits; server_max_window_bits=15\r\n", 101},
-		"offer 13.5":                 {goodHandshake + "Sec-WebSocket-Extensions: permessage-deflate; server_no_context_takeover; server_max_window_bits=9\r\n", 101},
-		"offer 13.6":                 {goodHandshake + "Sec-WebSocket-Extensions: permessage-deflate; server_no_context_takeover; server_max_window_bits=15\r\n", 101},
-		"offer 13.7":                 {goodHandshake + "Sec-WebSocket-Extensions: permessage-deflate; server_no_context_takeover; server_max_window_bits=9, permessage-deflate; server_no_context_takeover, permessage-deflate\r\n", 101},
-		"no version":                 {without("Sec-WebSocket-Version"), 426},
-		"version 8":                  {without("Sec-WebSocket-Version") + "Sec-WebSocket-Version: 8\r\n", 426},
-		"two versions":               {goodHandshake + "Sec-WebSocket-Version: 8\r\n", 400},
-		"no key":                     {without("Sec-WebSocket-Key"), 400},
-		"short key":                  {without("Sec-WebSocket-Key") + "Sec-WebSocket-Key: c2hvcnQ=\r\n", 400},
-		"key that is no base64":      {without("Sec-WebSocket-Key") + "Sec-WebSocket-Key: !!!!!!!!!!!!!!!!!!!!!!==\r\n", 400},
-		"two keys":                   {goodHandshake + "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n", 400},
-		"two origins":                {goodHandshake + "Origin: http://game.example\r\nOrigin: http://evil.example\r\n", 403},
-		"null origin":                {goodHandshake + "Origin: null\r\n", 403},
-		"another port's origin":      {goodHandshake + "Origin: http://game.example:8081\r\n", 403},
-		"another scheme's origin":    {goodHandshake + "Origin: ftp://game.example\r\n", 403},
-		"origin with a user":         {goodHandshake + "Origin: http://game.example@evil.example\r\n", 403},
-		"origin that only begins":    {goodHandshake + "Origin: http://game.example.evil.example\r\n", 403},
-		"own origin":                 {goodHandshake + "Origin: http://game.example\r\n", 101},
-		"no upgrade":                 {without("Upgrade: websocket"), 404},
-		"POST":                       {strings.Replace(goodHandshake, "GET", "POST", 1) + "Content-Length: 0\r\n", 405},
-		"HTTP/1.0":                   {strings.Replace(goodHandshake, "HTTP/1.1", "HTTP/1.0", 1), 505},
-		"two hosts":                  {goodHandshake + "Host: evil.example\r\n", 400},
-		"no host":                    {without("Host"), 400},
-		"headers of 20 KiB":          {goodHandshake + "X-Long: " + strings.Repeat("x", 20<<10) + "\r\n", 431},
-		"a thousand headers":         {goodHandshake + strings.Repeat("X-A: bbbbbbbbb\r\n", 1000), 431},
-		"body before the upgrade":    {goodHandshake + "Content-Length: 5\r\n", 400},
-		"chunked body":               {goodHandshake + "Transfer-Encoding: chunked\r\n", 400},
-		"HTTP/2":                     {"PRI * HTTP/2.0\r\n\r\nSM\r\n", 404},
-		"HTTP/2 by upgrade":          {"GET / HTTP/1.1\r\nHost: x\r\nConnection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AAMAAABkAAQCAAAAAAIAAAAA\r\n", 404},
-		"line break in a header":     {goodHandshake + "X-A: b\rc\r\n", 400},
-		"space before the colon":     {goodHandshake + "X-A : b\r\n", 400},
-		"token in the query":         {strings.Replace(goodHandshake, "GET /", "GET /?token=abc", 1), 101}, // passed over: it is no place for one
-		"extension with bad grammar": {goodHandshake + "Sec-WebSocket-Extensions: ,,;;\x7f\r\n", 400},
-	}
-}
-
 // Handshakes are answered alike by a loop, where they come at once, and by the HTTP
 // server, where the rest comes later.
 func TestConformanceOfTheHandshake(t *testing.T) {
 	t.Parallel()
-	for name, c := range handshakeCases() {
+	for name, c := range handshakes.Cases() {
 		t.Run(name, func(t *testing.T) {
 			socketTest(t, func(t testing.TB) {
 				n := start(t, conformant)
-				resp, body := n.answerTo(c.request+"\r\n", 0)
-				if resp.StatusCode != c.want {
-					t.Fatalf("%s, want %d", resp.Status, c.want)
+				resp, body := n.answerTo(c.Request+"\r\n", 0)
+				if resp.StatusCode != c.Want {
+					t.Fatalf("%s, want %d", resp.Status, c.Want)
 				}
 				if x := resp.Header.Values("Sec-WebSocket-Extensions"); len(x) > 0 {
 					t.Errorf("extensions %q are taken", x)
 				}
-				if c.want == 426 && resp.Header.Get("Sec-WebSocket-Version") != "13" {
+				if c.Want == 426 && resp.Header.Get("Sec-WebSocket-Version") != "13" {
 					t.Errorf("the answer does not say which version: %v", resp.Header)
 				}
-				if c.want == 101 && resp.Header.Get("Sec-WebSocket-Accept") != "s3pPLMBiTxaQ9kYGzzhZRbK+xOo=" {
+				if c.Want == 101 && resp.Header.Get("Sec-WebSocket-Accept") != "s3pPLMBiTxaQ9kYGzzhZRbK+xOo=" {
 					t.Errorf("accept %q", resp.Header.Get("Sec-WebSocket-Accept"))
 				}
-				later, text := n.answerTo(c.request+"\r\n", 7)
+				later, text := n.answerTo(c.Request+"\r\n", 7)
 				resp.Header.Del("Date")
 				later.Header.Del("Date")
 				if later.Status != resp.Status || text != body || !reflect.DeepEqual(later.Header, resp.Header) {
@@ -557,7 +502,7 @@ func (n *node) answerTo(request string, at int) (*http.Response, string) {
 func TestBytesAheadOfTheHandshakesAnswer(t *testing.T) {
 	socketTest(t, func(t testing.TB) {
 		n := start(t, conformant)
-		r := n.request(goodHandshake + "\r\n" + string(clientFrame(finBinary, wire.Hello{Minor: wire.Minor}.Append(nil))))
+		r := n.request(handshakes.Good + "\r\n" + string(clientFrame(finBinary, wire.Hello{Minor: wire.Minor}.Append(nil))))
 		for {
 			if got := r.next(); got == "end" || strings.HasPrefix(got, "broken") {
 				break

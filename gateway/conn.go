@@ -1,55 +1,34 @@
 package gateway
 
 import (
-	"net"
-	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
 	"unique"
 
-	"github.com/limpet-games/limpet/gateway/internal/flow"
 	"github.com/limpet-games/limpet/gateway/internal/ratelimit"
+	"github.com/limpet-games/limpet/gateway/internal/routing"
+	"github.com/limpet-games/limpet/internal/cluster/history"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
-// conn is a client's connection. A loop reads it as long as only whole messages arrive; otherwise the goroutine of run
-// does.
+// conn is a client's connection: its socket, its memberships, and who the client is. They share one allocation, because there
+// may be hundreds of thousands. It implements routing.Player.
 type conn struct {
-	// Every delivery and input uses the first fields. They are adjacent because, with thousands of connections, each
-	// access is a cache miss.
-	out outbox
+	routing.Client
+	g *Gateway // static
 
-	g        *Gateway // static
-	mu       sync.Mutex
-	sessions *session      // a list by next; guarded by mu
-	loop     uint8         // number in loopPool, from 1; 0 if a goroutine always reads; static
-	onLoop   bool          // the loop is reading, so nothing may block; owned by the reader
-	state    connState     // guarded by mu
-	lastRead atomic.Uint32 // time of the last message, in ms since Gateway.start
-	greeted  atomic.Uint32 // time of the hello, in seconds since Gateway.start plus 1, or 0; id is static once it is set
-	index    int32         // in connTable.open; guarded by connTable.mu
+	mu      sync.Mutex
+	state   connState     // guarded by mu
+	greeted atomic.Uint32 // time of the hello, in seconds since Gateway.start plus 1, or 0
+	index   int32         // in connTable.open; guarded by connTable.mu
 
+	// Owned by the reader, and static once greeted is set.
+	id    *Identity
+	agent unique.Handle[string] // the client's user agent, from its hello
+
+	joins ratelimit.Bucket          // joins and resumes; owned by the reader
 	extra atomic.Pointer[connExtra] // allocated on first use
-
-	// Owned by the reader.
-	pending *pendingConn // nil after the hello
-	reads   ratelimit.Bucket
-	bytes   ratelimit.Bucket
-	frames  ratelimit.Bucket
-
-	waiter atomic.Pointer[waiter] // nil while the loop reads; set by the reader
-
-	// Owned by the reader.
-	instance wire.Instance
-	id       *Identity
-	joins    ratelimit.Bucket // joins and resumes
-
-	number   peer.ConnID           // static, as is agent after the hello
-	agent    unique.Handle[string] // the client's user agent, from its hello
-	from     address               // the client's, static after the handshake; until then the peer's
-	requests *request              // joins and resumes in flight, a list by next; guarded by mu
 }
 
 type connState uint8
@@ -57,34 +36,18 @@ type connState uint8
 const (
 	connNew     connState = iota
 	connPlaying           // it has a place in Config.Gate
-	connClosed            // it accepts no more sessions or requests
+	connClosed
 )
 
 // connExtra holds the fields that few connections need, to keep conn small.
 type connExtra struct {
-	writers sync.WaitGroup // the goroutine that waits for a full socket; started under out.mu
-	refused atomic.Uint32  // a lastRefusal; 0 if the last join or resume succeeded
-	cutOff  atomic.Bool    // it was closed because this gateway cannot reach a room's host
+	refused atomic.Uint32 // a lastRefusal; 0 if the last join or resume succeeded
 
-	// See accept_share.go.
+	// See admission_share.go.
 	stage     ratelimit.Stage // after the hello; guarded by conn.mu
 	probation *time.Timer     // nil if the hello got a place; owned by the reader
 
-	pathChecked atomic.Int64 // see pathCheckedAt
-	stall       stallWatch
-
-	code atomic.Uint32 // the close code, once it is decided
-	path *flow.Path    // nil while there is little output; guarded by out.mu
-
-	// For the history; nil if that has not happened.
-	closedFor atomic.Pointer[closeError]
-	sentAway  atomic.Pointer[sentAway]
-
-	// Owned by the reader: throttling state, and rate limits for optional frames.
-	debt      time.Duration // time to wait before the next message is read
-	limited   time.Duration // start of the current flood, since Gateway.start; 0 if none
-	owed      time.Duration // when the client was last throttled, since Gateway.start
-	controls  ratelimit.Bucket
+	// Owned by the reader.
 	lists     ratelimit.Bucket
 	errors    ratelimit.Bucket // errors that the client can trigger at will
 	badTokens uint8            // invalid resume tokens
@@ -99,75 +62,60 @@ func (c *conn) ensureExtra() *connExtra {
 	return c.extra.Load()
 }
 
-// debt returns how long to wait before the next message is read.
-func (c *conn) debt() time.Duration {
-	if e := c.extra.Load(); e != nil {
-		return e.debt
-	}
-	return 0
-}
-
-// address is a client's IP address without a zone, all zero if it is not known.
-type address [16]byte
-
-func addressOf(a netip.Addr) address {
-	if !a.IsValid() {
-		return address{}
-	}
-	return a.As16()
-}
-
-func (a address) addr() netip.Addr {
-	if a == (address{}) {
-		return netip.Addr{}
-	}
-	return netip.AddrFrom16(a).Unmap()
-}
-
-func (a address) String() string { return a.addr().String() }
-
 // anonymous is the identity of an unauthenticated connection.
 var anonymous Identity
 
-func newConn(g *Gateway, nc net.Conn, from netip.Addr) *conn {
-	c := &conn{g: g, number: peer.NewConnID(), from: addressOf(from), id: &anonymous}
-	c.pending = &pendingConn{c: c}
-	c.ensureWaiter().nc.Store(&nc)
-	if c.out.open(c, nc) {
-		c.loop = g.loops.assign()
+// Opened implements socket.Handler.
+func (c *conn) Opened() bool {
+	added := c.g.conns.add(c)
+	if !added {
+		c.g.addresses.RemoveWebSocket(c.Addr(), ratelimit.Arriving)
 	}
-	c.touch(time.Now())
-	return c
+	return added
 }
 
-// put queues one of this gateway's own frames and releases it.
-func (c *conn) put(f *frame) {
-	c.g.countOut(f, 1)
-	if _, over := c.out.put(f); over {
-		c.close(wire.CloseSlow, slowText)
+// Ponged implements socket.Handler.
+func (c *conn) Ponged() bool { return c.g.router.Ponged(&c.Client) }
+
+// Size of a client's buffer, per room, for inputs that are not durable yet. A client that does not pace itself
+// resends the whole buffer in one burst when it reconnects.
+const (
+	keptInputs = 1024
+	keptBytes  = 1 << 20
+)
+
+// FloodGrace implements socket.Handler. It is long enough to read the input buffer of each of the client's rooms twice,
+// because the client keeps playing meanwhile.
+func (c *conn) FloodGrace() time.Duration {
+	l := &c.g.limits
+	backlog := max(keptInputs*time.Second/time.Duration(l.Frames), keptBytes*time.Second/time.Duration(l.Bytes))
+	return l.FloodAfter + 2*backlog*time.Duration(c.RoomCount())
+}
+
+// Ending implements socket.Handler. It ends the connection's watches, requests and sessions.
+func (c *conn) Ending(err error) {
+	if !c.AwaitsHello() {
+		c.Note(history.Disconnected, "", 0, c.WhyEnded(err))
 	}
-	f.release()
+	c.mu.Lock()
+	if c.state == connPlaying {
+		c.g.cfg.Gate.Leave(c.player())
+	}
+	c.state = connClosed
+	c.mu.Unlock()
+	c.g.lobby.QuitAll(c)
+	c.Detach()
 }
 
-// sendNow queues a frame and flushes the outbox. It is for frames outside a link's batch.
-func (c *conn) sendNow(f *frame) {
-	c.put(f)
-	c.out.flush()
+// Closed implements socket.Handler.
+func (c *conn) Closed() {
+	c.g.conns.remove(c)
+	c.g.router.Forget(&c.Client)
+	c.leaveAddress()
 }
 
-func (c *conn) sendError(ref uint32, h wire.Handle, e *wire.Error) {
-	c.sendNow(encode(wire.ErrorFrame{Ref: ref, Handle: h, Error: *e}))
-}
+// Identity implements routing.Player.
+func (c *conn) Identity() (user string, claims []byte) { return c.id.User, c.id.Claims }
 
-func (c *conn) touch(now time.Time) { c.lastRead.Store(uint32(c.since(now).Milliseconds())) }
-
-// since converts a time to the form that connections store: the duration since Gateway.start.
-func (c *conn) since(now time.Time) time.Duration { return now.Sub(c.g.start) }
-
-// idle returns the time since the client's last message. It is correct for up to 24 days.
-func (c *conn) idle() time.Duration { return c.idleAt(time.Now()) }
-
-// idleAt is like idle at the given time. It is negative if a message has arrived since.
-func (c *conn) idleAt(now time.Time) time.Duration {
-	return time.Duration(int32(uint32(c.since(now).Milliseconds())-c.lastRead.Load())) * time.Millisecond
-}
+// MayBeIn implements routing.Player.
+func (c *conn) MayBeIn(room wire.RoomID) bool { return c.id.mayBeIn(room.Kind(), room.Name()) == nil }

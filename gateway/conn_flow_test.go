@@ -12,7 +12,6 @@ import (
 	"github.com/gorilla/websocket"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"github.com/limpet-games/limpet/gateway/internal/flow"
 	"github.com/limpet-games/limpet/internal/testkit/simnet"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -135,8 +134,8 @@ func (p *rider) onMessage(msg []byte) error {
 		return p.shows.UnmarshalBinary(f.Payload[1 : 1+f.Payload[0]])
 	case wire.TypeMessage:
 		p.heardSeq++
-		if seq, _ := seqIn(msg); seq != p.heardSeq {
-			return fmt.Errorf("message %d, want %d", seq, p.heardSeq)
+		if m, _ := wire.DecodeMessage(msg); m.Seq != p.heardSeq {
+			return fmt.Errorf("message %d, want %d", m.Seq, p.heardSeq)
 		}
 	case wire.TypeAttached:
 		f, err := wire.DecodeAttached(msg)
@@ -162,7 +161,7 @@ func (p *rider) play(d time.Duration) experience {
 		time.Sleep(riderTick)
 		p.mu.Lock()
 		p.seen.ages = append(p.seen.ages, time.Since(p.shows).Round(time.Millisecond))
-		p.seen.throttled = p.seen.throttled || (i%20 == 0 && testutil.ToFloat64(p.metrics.throttled) == 1)
+		p.seen.throttled = p.seen.throttled || (i%20 == 0 && testutil.ToFloat64(p.metrics.Throttled) == 1)
 		p.mu.Unlock()
 	}
 	p.mu.Lock()
@@ -417,7 +416,7 @@ func TestLargeStateLoadsOnceOnASlowPath(t *testing.T) {
 				if e := p.play(2*floor + 5*time.Second); e.wholes+e.gaps > 0 || e.median() > 300*time.Millisecond {
 					t.Errorf("after it: %v", e)
 				}
-				if left := p.conns.overflows.Load(); left != 0 {
+				if left := p.sockets.Counts().Overflow; left != 0 {
 					t.Errorf("%d bytes of overflow remain", left)
 				}
 			})
@@ -430,7 +429,7 @@ func TestCatchUpStateIsNotWorthAFewDeltas(t *testing.T) {
 		p := newRider(t, 200*time.Millisecond, output{whole: 30_000, delta: 200})
 		p.play(5 * time.Second)
 		p.net.SetRateTo(riderIP, 3000)
-		if e := p.play(15 * time.Second); !e.throttled || e.wholes > 0 || testutil.ToFloat64(p.metrics.drops.state) > 0 {
+		if e := p.play(15 * time.Second); !e.throttled || e.wholes > 0 || testutil.ToFloat64(p.metrics.Drops.State) > 0 {
 			t.Error(e)
 		}
 	})
@@ -488,17 +487,12 @@ func TestLostPongsDoNotKeepTheWindowClosed(t *testing.T) {
 func TestQuietConnectionKeepsNoPath(t *testing.T) {
 	simulate(t, func(t testing.TB) {
 		p := newRider(t, 200*time.Millisecond, output{whole: 100, delta: 4})
-		o := &p.conns.all()[0].out
-		path := func() *flow.Path {
-			o.mu.Lock()
-			defer o.mu.Unlock()
-			return o.pathLocked()
-		}
-		if e := p.play(time.Minute); e.pings > 0 || path() != nil {
+		o := &p.conns.all()[0].Out
+		if e := p.play(time.Minute); e.pings > 0 || o.HasPath() {
 			t.Error(e)
 		}
 		p.output, p.owed = output{whole: 100_000}, true
-		if e := p.play(30 * time.Second); e.wholes != 1 || e.throttled || path() != nil {
+		if e := p.play(30 * time.Second); e.wholes != 1 || e.throttled || o.HasPath() {
 			t.Errorf("after a download: %v", e)
 		}
 	})

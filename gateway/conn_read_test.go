@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/gateway/internal/socket"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -55,7 +56,7 @@ func TestAFloodDoesNotHoldUpTheLoop(t *testing.T) {
 	n := start(t, limits(func(l *Limits) { l.Bytes = 25 }))
 	loud, quiet := n.greeted(), n.greeted()
 	until(t, "loops watch both", func() bool { return n.watched() == 2 })
-	loud.write(clientFrame(0x82, unknown(maxMessage)), 0) // a debt of more than ten minutes
+	loud.write(clientFrame(0x82, unknown(socket.MaxMessage)), 0) // a debt of more than ten minutes
 	if got, want := loud.next(), fmt.Sprintf("frame %#x", byte(wire.TypeError)); got != want {
 		t.Fatalf("got %s, want %s", got, want)
 	}
@@ -93,7 +94,7 @@ func TestAFloodLosesNothing(t *testing.T) {
 // readers is how many goroutines read connections.
 func readers() int {
 	b := make([]byte, 1<<20)
-	return strings.Count(string(b[:runtime.Stack(b, true)]), "(*conn).run(")
+	return strings.Count(string(b[:runtime.Stack(b, true)]), "(*Conn).run(")
 }
 
 // A loop pings a silent client and reads its pong without a goroutine, and beyond the budget of control frames.
@@ -102,12 +103,12 @@ func TestPongsNeedNoGoroutine(t *testing.T) {
 	p := n.connect()
 	c := n.conns.all()[0]
 	for range 10 {
-		c.touch(time.Now().Add(-n.limits.Heartbeat))
-		newHeartbeats(&n.conns, &n.limits, n.metrics, nil, nil).scan(t.Context())
+		c.Touch(time.Now().Add(-n.limits.Heartbeat))
+		n.newHeartbeats().scan(t.Context())
 		if err := p.readAlive(t); err != nil { // which answers the ping
 			t.Fatal(err)
 		}
-		until(t, "the pong is heard", func() bool { return c.idle() < n.limits.quietAfter() })
+		until(t, "the pong is heard", func() bool { return c.Idle() < n.limits.Heartbeat/2 })
 		if got := readers(); got != 0 || n.watched() != 1 {
 			t.Fatalf("%d goroutines read pongs, and loops watch %d connections", got, n.watched())
 		}

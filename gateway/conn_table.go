@@ -3,7 +3,6 @@ package gateway
 import (
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -12,8 +11,6 @@ import (
 
 // connTable holds the open WebSockets and decides whether the gateway accepts more.
 type connTable struct {
-	overflows atomic.Int64 // memory that outboxes use beyond their limits
-
 	// Static.
 	limit int
 	gauge prometheus.Gauge

@@ -15,6 +15,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/gateway/internal/socket"
 	"github.com/limpet-games/limpet/gateway/internal/ws"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -76,7 +77,7 @@ func TestBadInput(t *testing.T) {
 		"unknown type":         {[]encoder{hello(), raw{0x7f, 1, 2, 3}}, 0, 0},
 		"a gateway's type":     {[]encoder{hello(), wire.Left{Handle: 1}}, 0, 0},
 		"trailing bytes":       {[]encoder{hello(), raw(append(wire.AppendPing(nil, wire.TypePing, 1), 1, 2, 3))}, 0, 0},
-		"too long a message":   {[]encoder{hello(), raw(make([]byte, maxMessage+1))}, 0, wire.CloseTooBig},
+		"too long a message":   {[]encoder{hello(), raw(make([]byte, socket.MaxMessage+1))}, 0, wire.CloseTooBig},
 	} {
 		t.Run(name, func(t *testing.T) {
 			protocolTest(t, func(t testing.TB) {
@@ -165,9 +166,9 @@ func TestSignsOfLife(t *testing.T) {
 			"a ping":  func() { must(t, p.ws.WriteControl(websocket.PingMessage, nil, deadline(t))) },
 			"a pong":  func() { must(t, p.ws.WriteControl(websocket.PongMessage, nil, deadline(t))) },
 		} {
-			c.touch(time.Now().Add(-time.Minute)) // which may be before the gateway's start
+			c.Touch(time.Now().Add(-time.Minute)) // which may be before the gateway's start
 			sign()
-			until(t, name+" is heard", func() bool { return c.idle() < time.Minute })
+			until(t, name+" is heard", func() bool { return c.Idle() < time.Minute })
 		}
 	})
 }
@@ -440,9 +441,6 @@ func TestPongsKeepSilentClients(t *testing.T) {
 		}
 		if pings < 2 || frames != pings {
 			t.Errorf("%d pings and %d frames in four heartbeats", pings, frames)
-		}
-		if n.conns.all()[0].ensureExtra().controls != 0 {
-			t.Error("its pongs were counted")
 		}
 	})
 }

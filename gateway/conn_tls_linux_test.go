@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus/testutil"
+
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -47,29 +49,14 @@ func TestIdlePlayersOverTLS(t *testing.T) {
 	until(t, "only one connection left", func() bool { return n.Connections() == 1 })
 }
 
-// TestTLSWithoutLoop: a player whom no loop takes back is read by a goroutine.
-func TestTLSWithoutLoop(t *testing.T) {
-	a := newAuthority(t)
-	n := startTLS(t, a)
-	p, j, at := n.connectTLS(a)
-	until(t, "a loop reads", func() bool { return n.watched() == 1 })
-	for _, l := range n.loops.all {
-		l.Close()
-	}
-	n.loops.running.Wait()
-	n.conns.all()[0].continueInGoroutine()
-	p.send(input{Handle: j.Handle, N: 1, Payload: []byte("still here")})
-	at.host.next(peer.KindInput)
-}
-
 // TestTLSClientGoneWhileItsSocketIsFull: what was encrypted for it is given up with its frames.
 func TestTLSClientGoneWhileItsSocketIsFull(t *testing.T) {
 	a := newAuthority(t)
 	n := startTLS(t, a, limits(func(l *Limits) { l.WriteStall = time.Hour; l.SendBuffer = 16 << 10 }))
 	p, _, at := n.connectTLS(a)
-	out, seq := &n.conns.all()[0].out, wire.Seq(0)
+	out, seq := &n.conns.all()[0].Out, wire.Seq(0)
 	until(t, "the socket is full", func() bool {
-		if _, frames := out.depth(); frames >= 3 && len(out.cipher().unsent()) > 0 {
+		if _, frames := out.Depth(); frames >= 3 && testutil.ToFloat64(n.metrics.SocketWaits) > 0 {
 			return true
 		}
 		seq++

@@ -16,6 +16,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/limpet-games/limpet/gateway/internal/socket/handshakes"
 	"github.com/limpet-games/limpet/internal/cluster/certs"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -234,7 +235,7 @@ func TestRequestsOverTLS(t *testing.T) {
 		heard := &bytes.Buffer{}
 		c := tls.Client(&overheard{nc, heard}, &tls.Config{RootCAs: a.pool(), ServerName: "127.0.0.1", MaxVersion: tls.VersionTLS12})
 		from := bufio.NewReader(c)
-		for _, pieces := range [][]string{{"GET / HTTP/1.1\r\nHost: game\r\n\r\n"}, {"GET / HT", "TP/1.1\r\nHost: game\r\n\r\n"}, {goodHandshake, "\r\n"}} {
+		for _, pieces := range [][]string{{"GET / HTTP/1.1\r\nHost: game\r\n\r\n"}, {"GET / HT", "TP/1.1\r\nHost: game\r\n\r\n"}, {handshakes.Good, "\r\n"}} {
 			for _, p := range pieces {
 				write(t, c, []byte(p))
 			}
@@ -243,7 +244,7 @@ func TestRequestsOverTLS(t *testing.T) {
 				t.Fatal(err)
 			}
 			_, _ = io.Copy(io.Discard, resp.Body)
-			if upgraded := resp.StatusCode == http.StatusSwitchingProtocols; upgraded != (pieces[0] == goodHandshake) {
+			if upgraded := resp.StatusCode == http.StatusSwitchingProtocols; upgraded != (pieces[0] == handshakes.Good) {
 				t.Fatalf("%q: %s", pieces, resp.Status)
 			}
 		}

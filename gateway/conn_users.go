@@ -16,7 +16,7 @@ func tagOf(user string) userTag { return userTag(maphash.String(userSeed, user))
 
 func (c *conn) userTag() userTag {
 	if c.id.User == "" {
-		return tagOf(string(c.instance[:]))
+		return tagOf(string(c.Instance[:]))
 	}
 	return tagOf(c.id.User)
 }
@@ -38,7 +38,7 @@ func (t *connTable) ofUser(user string) []*conn {
 
 // ofClient returns the greeted connections of the client instance that has opened c.
 func (t *connTable) ofClient(c *conn) []*conn {
-	return t.tagged(c.userTag(), func(other *conn) bool { return other.id.User == c.id.User && other.instance == c.instance })
+	return t.tagged(c.userTag(), func(other *conn) bool { return other.id.User == c.id.User && other.Instance == c.Instance })
 }
 
 // tagged returns the connections that have a tag and match.

@@ -4,8 +4,10 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
+	"github.com/limpet-games/limpet/gateway/internal/socket"
 	"github.com/limpet-games/limpet/internal/cluster/history"
 	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/wire"
@@ -27,7 +29,7 @@ func (g *Gateway) drain(ctx context.Context, spread time.Duration, why string) e
 	g.cfg.Gate.SetDraining(true)
 	defer g.cfg.Gate.SetDraining(false)
 	stays := min(spread, drainGrace)
-	checksFirst := stays < pathCheckTimeout // otherwise each client's path is checked at its time
+	checksFirst := stays < socket.PathCheckTimeout // otherwise each client's path is checked at its time
 	if checksFirst {
 		g.checkPaths(ctx)
 	}
@@ -38,7 +40,7 @@ func (g *Gateway) drain(ctx context.Context, spread time.Duration, why string) e
 	due := func(i int) time.Duration { return spread * time.Duration(i) / time.Duration(len(all)) }
 	began := time.Now()
 	for i, c := range all {
-		c.goAway(max(0, due(i)-time.Since(began)), why)
+		c.GoAway(max(0, due(i)-time.Since(began)), why)
 	}
 	for checked, closed := 0, 0; g.Connections() > 0; retry.Sleep(ctx, drainPollInterval) {
 		if ctx.Err() != nil {
@@ -48,11 +50,11 @@ func (g *Gateway) drain(ctx context.Context, spread time.Duration, why string) e
 			all[checked].checkPath()
 		}
 		for ; closed < len(all) && time.Since(began) >= due(closed)+stays; closed++ {
-			all[closed].close(wire.CloseShutdown, why)
+			all[closed].Close(wire.CloseShutdown, why)
 		}
 		if closed == len(all) {
 			for _, c := range g.conns.all() { // including those that arrived since
-				c.close(wire.CloseShutdown, why)
+				c.Close(wire.CloseShutdown, why)
 			}
 		}
 	}
@@ -60,8 +62,8 @@ func (g *Gateway) drain(ctx context.Context, spread time.Duration, why string) e
 }
 
 const (
-	drainGrace        = pathCheckTimeout      // between a client's assigned time and its disconnection
-	drainPollInterval = 10 * time.Millisecond // between checks of the remaining connections
+	drainGrace        = socket.PathCheckTimeout // between a client's assigned time and its disconnection
+	drainPollInterval = 10 * time.Millisecond   // between checks of the remaining connections
 )
 
 // Connections returns the number of WebSockets that are open or in their handshake.
@@ -77,21 +79,36 @@ const reconnectSpread = 2 * time.Second
 func (g *Gateway) closeAll(why string) {
 	g.conns.setDraining(true)
 	for _, c := range g.conns.all() {
-		if !c.out.closing() {
-			c.put(encode(wire.GoAway{SpreadMS: uint32(reconnectSpread.Milliseconds())}))
-			c.close(wire.CloseShutdown, why)
+		if !c.Closing() {
+			c.Put(socket.Encode(wire.GoAway{SpreadMS: uint32(reconnectSpread.Milliseconds())}))
+			c.Close(wire.CloseShutdown, why)
 		}
 	}
 }
 
-// shutdownLingerShare divides Limits.Linger for a gateway that shuts down or restarts. The next process cannot serve anybody
-// until the slowest connection has ended, and a client that misses this close frame reconnects all the same.
-const shutdownLingerShare = 10
+// Reasons for which a gateway sends clients away.
+const (
+	goingAway   = "gateway is shutting down"
+	restarting  = "gateway is restarting"
+	rebalancing = "gateway has more than its share of players"
+)
 
-// lingerTime returns how long the connection's close frame may take to arrive.
-func (c *conn) lingerTime() time.Duration {
-	if wire.Code(c.ensureExtra().code.Load()) == wire.CloseShutdown {
-		return c.g.limits.Linger / shutdownLingerShare
+// checkPaths checks the paths of all players, and returns when each has answered or had the time to.
+func (g *Gateway) checkPaths(ctx context.Context) {
+	unanswered := g.conns.all()
+	for _, c := range unanswered {
+		c.checkPath()
 	}
-	return c.g.limits.Linger
+	await(ctx, g.cfg.timeouts.pathCheck, func() bool {
+		first := slices.IndexFunc(unanswered, func(c *conn) bool { return c.AwaitsPathCheck() })
+		unanswered = unanswered[max(first, 0):]
+		return first < 0
+	})
+}
+
+// checkPath asks the client for a sign of life, if it is in a room.
+func (c *conn) checkPath() {
+	if c.RoomCount() > 0 {
+		c.CheckPath()
+	}
 }

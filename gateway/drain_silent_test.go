@@ -7,6 +7,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"github.com/limpet-games/limpet/gateway/internal/socket"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -32,17 +33,17 @@ func TestDrainReportsSilentPlayers(t *testing.T) {
 	}{
 		"idle":      {answerAfter(0), false, 0},
 		"far away":  {answerAfter(1400 * time.Millisecond), false, 1400 * time.Millisecond},
-		"dead path": {func(*player) {}, true, pathCheckTimeout},
+		"dead path": {func(*player) {}, true, socket.PathCheckTimeout},
 		"last words in flight": {func(p *player) {
 			time.Sleep(300 * time.Millisecond)
 			_ = p.ws.WriteMessage(websocket.PongMessage, nil) // a failure leaves it silent too
-		}, true, pathCheckTimeout},
+		}, true, socket.PathCheckTimeout},
 		"narrow link": {func(p *player) {
 			for range 4 {
 				time.Sleep(450 * time.Millisecond)
 				_ = p.ws.WriteMessage(websocket.BinaryMessage, wire.AppendPing(nil, wire.TypePing, 1)) // a failure shows as silence
 			}
-		}, false, pathCheckTimeout},
+		}, false, socket.PathCheckTimeout},
 	} {
 		for _, spread := range []time.Duration{0, 5 * time.Second} {
 			t.Run(name+"/"+spread.String(), func(t *testing.T) {

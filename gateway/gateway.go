@@ -5,14 +5,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"time"
 
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/gateway/internal/lobby"
+	"github.com/limpet-games/limpet/gateway/internal/metrics"
 	"github.com/limpet-games/limpet/gateway/internal/origin"
 	"github.com/limpet-games/limpet/gateway/internal/ratelimit"
 	"github.com/limpet-games/limpet/gateway/internal/resumetoken"
+	"github.com/limpet-games/limpet/gateway/internal/routing"
+	"github.com/limpet-games/limpet/gateway/internal/rungroup"
+	"github.com/limpet-games/limpet/gateway/internal/socket"
 	"github.com/limpet-games/limpet/internal/sys/quiet"
 )
 
@@ -22,26 +27,22 @@ type Gateway struct {
 	cfg        Config
 	limits     Limits
 	origins    origin.Policy
-	metrics    *metrics
+	metrics    *metrics.Set
 	sampledLog zerolog.Logger // for events that clients can trigger
+	setupLog   zerolog.Logger // for settings that do not match the incoming traffic
 	start      time.Time      // of this process; connections' times count from it
 
 	// Each part has its own synchronization. No part calls another while it holds a lock, except group.
-	group     runGroup
+	group     *rungroup.Group
+	sockets   *socket.Server
+	router    *routing.Router
 	tokens    *resumetoken.Signer
 	addresses *ratelimit.Addresses
-	accepts   *ratelimit.AcceptPacer
 	admission admission
 	lobby     *lobby.Lobby
-	loops     loopPool
-	http      httpConns
-	pending   pendingConns
 	conns     connTable
-	routes    routeTable
-	hosts     hostTable
-	warnings  setupWarnings
+	warnings  struct{ noClientAddress, noUpgrade socket.Warning }
 	auth      authState
-	lag       lagWatch
 	versions  versionState
 }
 
@@ -66,45 +67,78 @@ func New(cfg Config) (*Gateway, error) {
 	if len(cfg.Keys) == 0 {
 		cfg.Log.Warn().Msg("no token key is set: members can resume through this process only")
 	}
-	m := newMetrics(cfg.Metrics)
+	m := metrics.New(cfg.Metrics)
 	g := &Gateway{
 		cfg: cfg, limits: cfg.Limits, origins: origins, metrics: m, sampledLog: quiet.Log(cfg.Log, 5, time.Second),
 		start: time.Now(), tokens: tokens,
-		accepts: newAcceptPacer(&cfg), admission: admission{Admission: ratelimit.NewAdmission(cfg.Limits.Admits, cfg.Limits.Joins)},
+		group: rungroup.New(), admission: admission{Admission: ratelimit.NewAdmission(cfg.Limits.Admits, cfg.Limits.Joins)},
 	}
-	g.warnings.log = cfg.Log.Sample(&zerolog.BurstSampler{Burst: 10, Period: time.Hour})
-	g.addresses = newAddressLimits(&cfg, m, &g.warnings)
+	g.setupLog = cfg.Log.Sample(&zerolog.BurstSampler{Burst: 10, Period: time.Hour})
+	g.addresses = newAddressLimits(&cfg, m, &g.setupLog)
 	g.auth.newGuests = ratelimit.NewGuests(cfg.Limits.AddressGuests)
 	g.deriveGuestKeys()
-	g.lag.g, g.lag.log = g, cfg.History
 	if cfg.Sessions != nil {
 		cfg.Sessions.Drop = g.dropGuest
 	}
-	g.group.init()
 	g.lobby = lobby.New(lobby.Config{
-		Directory: cfg.Directory, Watches: m.watches, PagesSent: m.pages,
-		Go: func(f func(context.Context)) bool { return g.group.spawn(func() { f(g.group.ctx) }) },
+		Directory: cfg.Directory, Watches: m.Watches, PagesSent: m.Pages,
+		Go: func(f func(context.Context)) bool { return g.group.Spawn(func() { f(g.group.Context()) }) },
 	})
-	g.http.init(cfg.Limits.HTTP, g.addresses, m.handshakes.WithLabelValues("http_full"))
-	g.http.static.init(&g.limits, g.addresses, m)
-	g.pending.init()
-	g.conns.init(cfg.Limits.Connections, m.connections)
-	g.routes.init(&g.limits, m, g.newRoute)
-	g.hosts.init(&cfg, &g.group)
+	g.conns.init(cfg.Limits.Connections, m.Connections)
+	g.router, g.sockets = g.newRouter(), g.newSockets()
 	g.watchWaiting()
 	if cfg.Metrics != nil {
 		cfg.Metrics.MustRegister(versionMetric(g.ClientVersions))
 	}
-	g.loops.open(cfg.Batcher, cfg.Alarms, cfg.Log)
-	g.registerHandlers(cfg.Mesh)
 	return g, nil
 }
 
-// removeConn removes a connection that has ended.
-func (g *Gateway) removeConn(c *conn) {
-	g.conns.remove(c)
-	g.lag.forget(c)
-	c.leaveAddress()
-	g.metrics.closes.WithLabelValues(closeLabel(uint16(c.ensureExtra().code.Load()))).Inc()
-	g.group.untrack()
+func (g *Gateway) newRouter() *routing.Router {
+	cfg, l := &g.cfg, &g.limits
+	return routing.New(routing.Config{
+		Mesh: cfg.Mesh, Directory: cfg.Directory, Names: joinNames{g}, Draining: g.Draining,
+		Limits: routing.Limits{
+			Rooms: l.Rooms, Routes: l.Routes, Finds: l.Finds,
+			JoinWithin: l.JoinWithin, CutOff: l.CutOff, FindFor: l.FindFor, RedialWithin: cfg.timeouts.redial,
+		},
+		Start: g.start, Group: g.group, Metrics: g.metrics, History: cfg.History, Log: cfg.Log, Sampled: g.sampledLog, Alarms: cfg.Alarms,
+	})
+}
+
+func (g *Gateway) newSockets() *socket.Server {
+	cfg := &g.cfg
+	return socket.NewServer(socket.Config{
+		Owner: door{g}, TLS: cfg.TLS, Limits: g.socketLimits(), Addresses: g.addresses,
+		Proxies: cfg.Proxies, ClientIPHeader: cfg.ClientIPHeader, ProxyProtocol: cfg.ProxyProtocol, RequireProxyProtocol: cfg.RequireProxyProtocol,
+		Start: g.start, Group: g.group, Metrics: g.metrics, Log: cfg.Log, Sampled: g.sampledLog, SetupLog: g.setupLog,
+		Alarms: cfg.Alarms, Batcher: cfg.Batcher,
+	})
+}
+
+func (g *Gateway) socketLimits() socket.Limits {
+	l := &g.limits
+	return socket.Limits{
+		HTTP: l.HTTP, AddressConnections: l.AddressConnections, Accepts: l.Accepts,
+		Frames: l.Frames, Bytes: l.Bytes, Controls: l.Controls, Reads: l.Reads, FloodAfter: l.FloodAfter,
+		OutboxBytes: l.OutboxBytes, OutboxFrames: l.OutboxFrames, SendBuffer: l.SendBuffer, WriteStall: l.WriteStall,
+		HelloWithin: l.HelloWithin, Heartbeat: l.Heartbeat, Linger: l.Linger,
+		HeaderWithin: g.cfg.timeouts.header, HTTPIdle: g.cfg.timeouts.httpIdle,
+	}
+}
+
+// Run serves ln until ctx is done. It then closes every connection, asking clients to reconnect elsewhere, and returns
+// when all goroutines have ended.
+func (g *Gateway) Run(ctx context.Context, ln net.Listener) error {
+	sweeping, stop := context.WithCancel(ctx)
+	g.group.Spawn(func() { g.sweep(sweeping) })
+	g.group.Spawn(func() { g.newHeartbeats().run(sweeping) })
+	err := g.sockets.Serve(ctx, ln)
+	stop()
+	g.conns.close()
+	g.group.Close()
+	g.closeAll(goingAway)
+	g.sockets.EndPending()
+	g.group.Stop()
+	g.sockets.Free()
+	return err
 }

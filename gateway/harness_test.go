@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -165,6 +166,8 @@ type fakeHost struct {
 	addr string
 	stop func()
 	got  chan message
+
+	ignoresInputs atomic.Bool // so that it allocates nothing for them
 }
 
 func startHost(t testing.TB, id string) *fakeHost {
@@ -180,7 +183,9 @@ func (h *fakeHost) open(addr string) {
 	m := newMesh(h.t, h.id)
 	for k := peer.KindAttach; k <= peer.KindEcho; k++ {
 		m.OnMessage(k, func(from *link.Link, body []byte) {
-			h.got <- message{from, k, append([]byte(nil), body...)}
+			if k != peer.KindInput || !h.ignoresInputs.Load() {
+				h.got <- message{from, k, append([]byte(nil), body...)}
+			}
 		})
 	}
 	ln, err := networkOf(h.t).listen(addr, 0)
@@ -335,6 +340,12 @@ func limits(change func(*Limits)) func(*Config) {
 
 // noLinger is for a gateway that has to stop while its clients keep their connections open.
 var noLinger = limits(func(l *Limits) { l.Linger = time.Millisecond })
+
+// encoder is a frame of the client protocol.
+type encoder interface{ Append([]byte) []byte }
+
+// typeAlive is the type of the frame that accompanies the gateway's pings.
+const typeAlive = 0xff
 
 // player is a client's end of a connection.
 type player struct {
@@ -537,15 +548,10 @@ func (n *node) get(req *http.Request) (int, http.Header) {
 func u32(b []byte) uint32 { return binary.BigEndian.Uint32(b) }
 
 // counted is how many connections are no WebSockets yet.
-func (n *node) counted() int { return int(n.http.open.Load()) }
+func (n *node) counted() int { return n.sockets.Counts().HTTP }
 
 // watched is how many connections loops watch.
-func (n *node) watched() (sum int) {
-	for _, l := range n.loops.all {
-		sum += l.Len()
-	}
-	return sum
-}
+func (n *node) watched() int { return n.sockets.Counts().Watched }
 
 func must(t testing.TB, err error) {
 	t.Helper()

@@ -6,8 +6,6 @@ import (
 	"net/url"
 	"strings"
 	"testing"
-
-	"github.com/limpet-games/limpet/gateway/internal/origin"
 )
 
 // FuzzProxyHeaders feeds a handshake's headers: whatever they say, a client
@@ -17,31 +15,31 @@ func FuzzProxyHeaders(f *testing.F) {
 	f.Add("198.51.100.7, 10.0.0.1", "https://game.example", "limpet.v1, limpet.token.YWJj")
 	f.Add("unknown, ::ffff:10.0.0.2,[2001:db8::1]:80", "null", "limpet.token.")
 	f.Add(",,, 2001:db8::1%eth0", "HTTPS://GAME.EXAMPLE:443", "")
-	origins, err := origin.NewPolicy(origin.Config{Allowed: []string{"https://game.example"}})
-	must(f, err)
-	g := &Gateway{cfg: Config{Proxies: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}}, origins: origins}
+	g := newNode(f, func(c *Config) {
+		c.Origins, c.Proxies = []string{"https://game.example"}, []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}
+	}).serve()
 	f.Fuzz(func(t *testing.T, via, from, protocols string) {
 		r := &http.Request{Method: "GET", Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, Host: "10.9.9.9", RemoteAddr: "203.0.113.9:1", Header: http.Header{
 			"X-Forwarded-For": strings.Split(via, "\n"), "Origin": {from}, "Sec-Websocket-Protocol": {"limpet.v1, " + protocols},
 			"Sec-Websocket-Version": {"13"},
 		}}
-		if got := g.clientAddr(requestPeer(r), r); got != netip.MustParseAddr("203.0.113.9") {
+		if got := g.sockets.ClientAddr(r); got != netip.MustParseAddr("203.0.113.9") {
 			t.Errorf("a stranger's headers make it %s", got)
 		}
 		r.RemoteAddr = "10.0.0.3:1"
-		if got := g.clientAddr(requestPeer(r), r); !got.IsValid() || got.Zone() != "" || got.Is4In6() {
+		if got := g.sockets.ClientAddr(r); !got.IsValid() || got.Zone() != "" || got.Is4In6() {
 			t.Errorf("behind a proxy: %s", got)
 		}
 		// What the nearest proxy writes behind it stands, whatever a client has begun with.
 		seen := netip.MustParseAddr("198.51.100.7")
 		for name, said := range map[string]string{"X-Forwarded-For": "198.51.100.7", "Forwarded": `proto=https;for="198.51.100.7:80"`} {
 			to := &http.Request{RemoteAddr: r.RemoteAddr, Header: http.Header{name: {via + ", " + said}}}
-			if got := g.clientAddr(requestPeer(to), to); got != seen {
+			if got := g.sockets.ClientAddr(to); got != seen {
 				t.Errorf("%s: %q makes %s %s", name, via, seen, got)
 			}
 		}
 		status, _ := g.checkHandshake(r)
-		if listed := origins.Check(from, r.Host) == nil; (status == 0) != listed {
+		if listed := g.origins.Check(from, r.Host) == nil; (status == 0) != listed {
 			t.Errorf("origin %q: %d, listed %v", from, status, listed)
 		}
 		if u, err := url.Parse(from); status == 0 && (err != nil || !strings.EqualFold(u.Hostname(), "game.example") && u.Hostname() != r.Host) {

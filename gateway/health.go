@@ -9,7 +9,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"github.com/limpet-games/limpet/internal/site/fallback"
+	"github.com/limpet-games/limpet/gateway/internal/socket"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
 )
 
@@ -34,7 +34,7 @@ func (g *Gateway) healthCheck(r *http.Request) http.HandlerFunc {
 	case r.Method != http.MethodGet && r.Method != http.MethodHead && r.Method != http.MethodOptions:
 		return nil
 	case r.Header.Get("Sec-WebSocket-Key") != "" && !websocket.IsWebSocketUpgrade(r): // a handshake without its Upgrade header
-		g.warnings.once(&g.warnings.noUpgrade).Stringer("from", requestPeer(r)).
+		g.warnings.noUpgrade.Once(&g.setupLog).Stringer("from", socket.Peer(r)).
 			Msg("WebSocket handshake without an Upgrade header: configure the proxy to forward it")
 		return nil
 	case strings.Contains(strings.ToLower(r.Header.Get("Connection")), "upgrade"): // to something else, or for limpet dev
@@ -64,29 +64,4 @@ func writeJSON(w http.ResponseWriter, status int, text string) {
 	h.Set("X-Content-Type-Options", "nosniff")
 	w.WriteHeader(status)
 	io.WriteString(w, text+"\n")
-}
-
-// servePlain serves requests that are neither a WebSocket handshake nor an origin query. Config.Static has priority;
-// the gateway answers a health check only if that returns 404.
-func (g *Gateway) servePlain(w http.ResponseWriter, r *http.Request) {
-	check := g.healthCheck(r)
-	switch {
-	case g.cfg.Static == nil && check == nil:
-		http.NotFound(w, r)
-	case g.cfg.Static == nil:
-		check(w, r)
-	case check == nil:
-		g.serveStatic(w, r, g.cfg.Static.ServeHTTP)
-	case r.URL.Path == "/":
-		g.serveStatic(w, r, func(w http.ResponseWriter, r *http.Request) { g.staticOr(check, w, r) })
-	default: // downloads must not make a health check fail
-		g.staticOr(check, w, g.fromClient(r))
-	}
-}
-
-// staticOr calls Config.Static, and then check if that returns 404.
-func (g *Gateway) staticOr(check http.HandlerFunc, w http.ResponseWriter, r *http.Request) {
-	if !fallback.Try(g.cfg.Static, w, r, http.StatusNotFound) {
-		check(w, r)
-	}
 }

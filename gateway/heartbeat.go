@@ -4,7 +4,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/limpet-games/limpet/gateway/internal/ws"
+	"github.com/limpet-games/limpet/gateway/internal/metrics"
+	"github.com/limpet-games/limpet/gateway/internal/routing"
+	"github.com/limpet-games/limpet/gateway/internal/socket"
 	"github.com/limpet-games/limpet/internal/node/overload"
 	"github.com/limpet-games/limpet/internal/sys/timer"
 	"github.com/limpet-games/limpet/wire"
@@ -17,42 +19,27 @@ const (
 	pingPause = time.Millisecond // between batches, for other traffic
 )
 
-// typeAlive is the type of an empty keepalive frame. Clients ignore it, like all unknown types.
-const typeAlive = 0xff
-
-// ping is sent to an idle client once per second until it responds. It has two parts. Browsers answer the WebSocket
-// ping automatically, even in a background tab whose timers run once a minute. Scripts cannot see pings, so the
-// keepalive frame keeps them from mistaking a throttled timer for a dead connection.
-var ping = func() *frame {
-	f := newFrame(0)
-	f.b = append(ws.AppendHeader(ws.AppendHeader(f.b, ws.Ping, 0), ws.Binary, 1), typeAlive)
-	return f
-}()
-
-// quietAfter is the idle time after which a client is pinged. Clients that ping every half heartbeat never reach it.
-func (l *Limits) quietAfter() time.Duration { return l.Heartbeat * 3 / 4 }
-
 // heartbeats pings idle clients, closes dead connections and counts what needs a visit to each. One goroutine owns it.
 type heartbeats struct {
 	conns   *connTable
-	limits  *Limits
-	metrics *metrics
+	limits  socket.Limits
+	metrics *metrics.Set
 	gate    *overload.Gate // may be nil
 	timer   *timer.Timer
 
 	last    time.Time // when the previous scan began
 	stalled bool      // it was the first after a stall of this process
-	batch   batch
+	batch   socket.Batch
 }
 
-func newHeartbeats(conns *connTable, limits *Limits, m *metrics, gate *overload.Gate, timers *timer.Clock) *heartbeats {
-	return &heartbeats{conns: conns, limits: limits, metrics: m, gate: gate, timer: timers.New()}
+func (g *Gateway) newHeartbeats() *heartbeats {
+	return &heartbeats{conns: &g.conns, limits: g.socketLimits(), metrics: g.metrics, gate: g.cfg.Gate, timer: g.cfg.Alarms.New()}
 }
 
 // run scans the connections once per second, until ctx is done.
 func (h *heartbeats) run(ctx context.Context) {
 	defer h.timer.Stop()
-	for wait := sweepInterval; h.sleep(ctx, wait); wait = timer.Aligned(h.last, slowSweepInterval) - time.Since(h.last) {
+	for wait := routing.SweepInterval; h.sleep(ctx, wait); wait = timer.Aligned(h.last, routing.SlowSweepInterval) - time.Since(h.last) {
 		h.scan(ctx)
 	}
 }
@@ -70,43 +57,33 @@ func (h *heartbeats) sleep(ctx context.Context, d time.Duration) bool {
 // scan visits each connection once. It disconnects only clients that the previous scan has pinged, and none right after a
 // stall of this process, because their pongs may still be unread.
 func (h *heartbeats) scan(ctx context.Context) {
-	now, quiet := time.Now(), h.limits.quietAfter()
+	now, quiet := time.Now(), h.limits.QuietAfter()
 	since := now.Sub(h.last)
-	h.last, h.stalled = now, since > 2*slowSweepInterval && !h.stalled
+	h.last, h.stalled = now, since > 2*routing.SlowSweepInterval && !h.stalled
 	all, most, hostless, narrow := 0, 0, 0, 0
 	h.conns.scan(func(c *conn) {
-		bytes, _ := c.out.depth()
+		bytes, _ := c.Out.Depth()
 		all, most = all+bytes, max(most, bytes)
-		if c.out.tendPath(c.since(now)) {
+		if c.Tend(now) {
 			narrow++
 		}
 		if c.waitsForRoom(now) {
 			hostless++
 		}
-		idle := c.idleAt(now)
-		c.checkStall(idle)
+		idle := c.IdleAt(now)
 		if idle > 2*h.limits.Heartbeat && idle-since > quiet && !h.stalled {
-			c.close(wire.CloseIdle, "heartbeat timeout")
+			c.Close(wire.CloseIdle, "heartbeat timeout")
 		} else if idle > quiet {
-			h.batch.add(c)
+			h.batch.Add(&c.Conn)
 		}
-		if len(h.batch.conns) == pingBatch {
-			h.ping()
+		if h.batch.Len() == pingBatch {
+			h.batch.Ping()
 			h.sleep(ctx, pingPause)
 		}
 	})
-	h.ping()
+	h.batch.Ping()
 	h.gate.ReportHostless(hostless)
-	h.metrics.throttled.Set(float64(narrow))
-	h.metrics.outboxBytes.Set(float64(all))
-	h.metrics.outboxMax.Set(float64(most))
-}
-
-// ping pings the batch. It queues the frames only now, because output that follows one waits for its flush.
-func (h *heartbeats) ping() {
-	for _, c := range h.batch.conns {
-		ping.retain()
-		c.put(ping)
-	}
-	h.batch.flush()
+	h.metrics.Throttled.Set(float64(narrow))
+	h.metrics.OutboxBytes.Set(float64(all))
+	h.metrics.OutboxMax.Set(float64(most))
 }

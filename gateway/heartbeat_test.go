@@ -43,16 +43,16 @@ func TestStallDisconnectsNoIdleClient(t *testing.T) {
 	simulate(t, func(t testing.TB) {
 		n := start(t)
 		n.connect()
-		c, h := n.conns.all()[0], newHeartbeats(&n.conns, &n.limits, n.metrics, nil, nil)
+		c, h := n.conns.all()[0], n.newHeartbeats()
 		stall := func() {
 			h.last = time.Now().Add(-2 * n.limits.Heartbeat)
-			c.touch(h.last.Add(-n.limits.Heartbeat))
+			c.Touch(h.last.Add(-n.limits.Heartbeat))
 			h.scan(t.Context())
 		}
-		if stall(); c.out.closing() {
+		if stall(); c.Closing() {
 			t.Fatal("the first scan after a stall has disconnected the client")
 		}
-		if stall(); !c.out.closing() {
+		if stall(); !c.Closing() {
 			t.Error("a gateway whose scans are always late keeps dead connections")
 		}
 	})

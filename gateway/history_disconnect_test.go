@@ -8,6 +8,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"github.com/limpet-games/limpet/gateway/internal/socket"
 	"github.com/limpet-games/limpet/internal/cluster/history"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
 	"github.com/limpet-games/limpet/wire"
@@ -48,7 +49,7 @@ func TestEveryDisconnectHasItsReason(t *testing.T) {
 		"silent":         {func(scene) { time.Sleep(25 * time.Second) }, "nothing arrived from the client for 20s (idle)"},
 		"shed":           {obeys(shed, bye(1000, "")), asked + rebalancing},
 		"shed, but left": {obeys(shed, bye(1001, "")), "the player closed or left the page"},
-		"shed, and stayed": {obeys(shed, func(s scene) { time.Sleep(goAwayGrace + time.Second); bye(1000, "")(s) }),
+		"shed, and stayed": {obeys(shed, func(s scene) { time.Sleep(6 * time.Second); bye(1000, "")(s) }),
 			"the client closed the connection"},
 		"drained":            {obeys(drain(goingAway), bye(1000, "")), asked + goingAway},
 		"restart":            {obeys(drain(restarting), func(s scene) { must(s, s.p.ws.Close()) }), asked + restarting},
@@ -59,7 +60,7 @@ func TestEveryDisconnectHasItsReason(t *testing.T) {
 		},
 			closed + "cheating (banned)"},
 		"second hello": {func(s scene) { s.p.send(wire.Hello{Minor: wire.Minor}) }, closed + "second hello (protocol_error)"},
-		"too big": {func(s scene) { _ = s.p.ws.WriteMessage(websocket.BinaryMessage, make([]byte, maxMessage+1)) },
+		"too big": {func(s scene) { _ = s.p.ws.WriteMessage(websocket.BinaryMessage, make([]byte, socket.MaxMessage+1)) },
 			closed + "message is longer than 16384 bytes (message_too_big)"},
 		"flood": {func(s scene) {
 			for range 3 * defaultFrames {

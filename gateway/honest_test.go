@@ -23,7 +23,7 @@ const tunnelTime = 19 * time.Second
 // wantOpen checks that the gateway has one connection, and is not closing it.
 func (n *node) wantOpen() {
 	n.t.Helper()
-	if all := n.conns.all(); len(all) != 1 || all[0].out.closing() {
+	if all := n.conns.all(); len(all) != 1 || all[0].Closing() {
 		n.t.Fatal("the gateway has disconnected the player")
 	}
 }
@@ -190,7 +190,7 @@ func TestHonestPongsAfterATunnel(t *testing.T) {
 		n := start(t, limits(func(l *Limits) { l.Heartbeat = time.Minute }))
 		p := n.connect()
 		const pings = 60
-		time.Sleep(n.limits.quietAfter() + pings*time.Second)
+		time.Sleep(new(n.socketLimits()).QuietAfter() + pings*time.Second)
 		write(t, p.ws.NetConn(), bytes.Repeat(clientFrame(0x80|byte(ws.Pong), nil), pings))
 		time.Sleep(time.Second)
 		n.wantOpen()

@@ -39,7 +39,7 @@ type credentials struct {
 	token    []byte
 	guest    string         // a guest token, which may be unsigned or malformed
 	instance *wire.Instance // nil in an HTTP request
-	onLoop   bool           // the caller must not block
+	onLoop   bool           // the caller must not block, and gets socket.ErrWouldBlock instead
 }
 
 // identified is the result of checking credentials.
@@ -94,7 +94,7 @@ func (g *Gateway) checkToken(ctx context.Context, token []byte) (Identity, error
 
 // playerAddr returns the zero address for a trusted proxy, which stands for many clients that it has not named.
 func (g *Gateway) playerAddr(from netip.Addr) netip.Addr {
-	if g.trustsProxy(from) {
+	if g.sockets.TrustsProxy(from) {
 		return netip.Addr{}
 	}
 	return from
@@ -151,7 +151,7 @@ type Caller struct {
 // "Limpet-Guest: TOKEN". The error's code is wire.CloseUnauthorized, wire.CloseNotYet, wire.CloseBanned or
 // wire.CodeRateLimited; the Caller then has only the address. Identify is safe for concurrent use.
 func (g *Gateway) Identify(r *http.Request) (Caller, *wire.Error) {
-	c := credentials{from: g.clientAddr(requestPeer(r), r)}
+	c := credentials{from: g.sockets.ClientAddr(r)}
 	if token := r.Header.Get("Limpet-Guest"); g.cfg.Guests && guest.Secret(token) != "" {
 		c.guest = token
 	}
@@ -186,7 +186,7 @@ func (g *Gateway) Identify(r *http.Request) (Caller, *wire.Error) {
 // resumeUser returns the user that the connection's resume tokens name. A temporary guest gets another ID when its page
 // reloads, so its tokens name no user, like those of an anonymous client.
 func (c *conn) resumeUser() string {
-	if guest.Reserved(c.id.User) && c.id.User == guest.TemporaryID(c.instance) {
+	if guest.Reserved(c.id.User) && c.id.User == guest.TemporaryID(c.Instance) {
 		return ""
 	}
 	return c.id.User

@@ -7,13 +7,11 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/limpet-games/limpet/gateway/internal/socket"
 	"github.com/limpet-games/limpet/internal/ops/guest"
 	"github.com/limpet-games/limpet/internal/ops/signin"
 	"github.com/limpet-games/limpet/wire"
 )
-
-// errWouldBlock means that credentials with onLoop must be checked on a goroutine of their own.
-var errWouldBlock = errors.New("the guest's account must be looked up")
 
 // admitGuest identifies a client without an authentication token by its guest token. A hello whose token has ended gets
 // the player that it has set aside, or a new guest, so that every client recovers from a sign-out.
@@ -73,7 +71,7 @@ func (g *Gateway) checkGuest(ctx context.Context, c credentials, t guest.Token) 
 		return renewed, nil
 	}
 	if c.onLoop {
-		return t, errWouldBlock
+		return t, socket.ErrWouldBlock
 	}
 	t, err := g.cfg.Sessions.Ask(ctx, t)
 	if err != nil && !errors.Is(err, signin.ErrEnded) {
@@ -86,15 +84,15 @@ func (g *Gateway) checkGuest(ctx context.Context, c credentials, t guest.Token) 
 func (g *Gateway) countGuest(from netip.Addr, id string) error {
 	fresh, wait := g.auth.newGuests.Admit(g.playerAddr(from), id, time.Now())
 	if wait > 0 {
-		g.metrics.perAddress.WithLabelValues("guests").Inc()
-		g.warnings.log.Warn().Stringer("address", from).Msg("address has created too many guests, rejecting new ones: " +
+		g.metrics.PerAddress.WithLabelValues("guests").Inc()
+		g.setupLog.Warn().Stringer("address", from).Msg("address has created too many guests, rejecting new ones: " +
 			sharedAddressAdvice + "--address-guests")
 		seconds := (wait + time.Second - 1) / time.Second
 		return &wire.Error{Code: wire.CodeRateLimited, RetryMS: uint32(seconds) * 1000,
 			Text: fmt.Sprintf("too many new guests from this address: retry in %d s", seconds)}
 	}
 	if fresh {
-		g.metrics.newGuests.Inc()
+		g.metrics.NewGuests.Inc()
 	}
 	return nil
 }
@@ -109,7 +107,7 @@ func (g *Gateway) dropGuest(user string) {
 	}
 	for _, c := range conns {
 		if c.greeted.Load() != 0 && guest.IsID(c.id.User) {
-			c.close(wire.CloseNotYet, accountChanged)
+			c.Close(wire.CloseNotYet, accountChanged)
 		}
 	}
 }

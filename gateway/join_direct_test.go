@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/gateway/internal/routing"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -39,14 +40,14 @@ func TestDirectJoin(t *testing.T) {
 		"rejected": func(s scene) {
 			began := time.Now()
 			s.a.refuse(wire.Refuse(wire.CodeRoomFull, ""))
-			if e := s.p.nextError(wire.CodeRoomFull); e.Ref != 3 || time.Since(began) > sweepInterval/4 {
+			if e := s.p.nextError(wire.CodeRoomFull); e.Ref != 3 || time.Since(began) > routing.SweepInterval/4 {
 				s.Errorf("got %+v after %v", e, time.Since(began))
 			}
 			s.p.join(s.h, 10)
 		},
 		"unanswered": func(s scene) {
 			began := time.Now()
-			if s.p.nextError(wire.CodeTimeout); (time.Since(began) - within).Abs() > sweepInterval/4 {
+			if s.p.nextError(wire.CodeTimeout); (time.Since(began) - within).Abs() > routing.SweepInterval/4 {
 				s.Errorf("timed out after %v, want %v", time.Since(began), within)
 			}
 		},
@@ -82,7 +83,7 @@ func TestDirectJoin(t *testing.T) {
 					t.Errorf("lookups %+v, want only the first member's", asked)
 				}
 				play(scene{t, n, h, p, a})
-				time.Sleep(sweepInterval / 10)
+				time.Sleep(routing.SweepInterval / 10)
 				if left := n.admission.InFlight(); left != 0 {
 					t.Errorf("%d joins in flight at the end", left)
 				}

@@ -27,20 +27,20 @@ const (
 // identify gives a join its member ID and the flags of its key.
 func (q *request) identify(key wire.JoinKey) {
 	c := q.c
-	if q.repeatable = key.ID != (wire.Instance{}); q.repeatable {
-		q.member = c.g.deriveMember(fmt.Appendf(nil, "join %x %x %q %s", c.instance[:], key.ID[:], c.id.User, q.lookup.Room))
+	if q.Repeatable = key.ID != (wire.Instance{}); q.Repeatable {
+		q.Member = c.g.deriveMember(fmt.Appendf(nil, "join %x %x %q %s", c.Instance[:], key.ID[:], c.id.User, q.Lookup.Room))
 	} else {
-		q.member, key.Flags = newMember(), key.Flags&^wire.JoinRepeated
+		q.Member, key.Flags = newMember(), key.Flags&^wire.JoinRepeated
 	}
 	q.setFlags(key.Flags)
 }
 
 func (q *request) setFlags(f wire.JoinFlags) {
 	if f&wire.JoinRepeated != 0 {
-		q.seat, q.generation = q.seat|peer.SeatRepeated, repeatedGeneration
+		q.Seat, q.Generation = q.Seat|peer.SeatRepeated, repeatedGeneration
 	}
 	if f&wire.JoinReclaim != 0 && q.c.id.User != "" {
-		q.seat |= peer.SeatReclaim
+		q.Seat |= peer.SeatReclaim
 	}
 }
 
@@ -56,7 +56,7 @@ func (q *request) authorize(kind, name string) *wire.Error {
 		if q.c.id.mayBeIn(kind, name) != nil {
 			return e
 		}
-		q.seat &^= peer.SeatReclaim // an expired ticket only completes the join that it has begun
+		q.Seat &^= peer.SeatReclaim // an expired ticket only completes the join that it has begun
 		return q.bar(e)
 	}
 	return q.bar(q.c.g.closedKind(kind))
@@ -64,20 +64,20 @@ func (q *request) authorize(kind, name string) *wire.Error {
 
 // bar handles a reason, which may be nil, why a join cannot have a new seat. It returns nil if the request goes on.
 func (q *request) bar(e *wire.Error) *wire.Error {
-	if e == nil || q.barred != nil {
+	if e == nil || q.Barred != nil {
 		return nil
 	}
-	if !q.maySearch() {
+	if !q.MaySearch() {
 		return e
 	}
-	q.barred = e
+	q.Barred = e
 	return nil
 }
 
-// maySearch reports whether a join that cannot have a new seat now may look for its own. Any newcomer can ask for that,
+// MaySearch reports whether a join that cannot have a new seat now may look for its own. Any newcomer can ask for that,
 // so the rate is limited.
-func (q *request) maySearch() bool {
-	return join.MayHaveOwnSeat(q.member, q.seat) && q.c.g.admission.searches.allow(q.c.since(time.Now()))
+func (q *request) MaySearch() bool {
+	return join.MayHaveOwnSeat(q.Member, q.Seat) && q.c.g.admission.searches.allow(q.c.Since(time.Now()))
 }
 
 // seatSearches enforces barredSearchRate.
@@ -103,4 +103,15 @@ func (joinNames) NewRoom() string {
 	var random [8]byte
 	rand.Read(random[:])
 	return roomName(random[:])
+}
+
+// newMember returns a random member ID. Collisions are negligible.
+func newMember() wire.MemberID {
+	for {
+		var b [8]byte
+		rand.Read(b[:])
+		if m := wire.MemberID(binary.BigEndian.Uint64(b[:])) & wire.MaxMemberID; m != 0 {
+			return m
+		}
+	}
 }

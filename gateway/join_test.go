@@ -55,7 +55,7 @@ func TestJoinAndPlay(t *testing.T) {
 		if e := p.nextError(wire.CodeNotMember); e.Handle != j.Handle {
 			t.Errorf("error for handle %d", e.Handle)
 		}
-		until(t, "route retired", func() bool { return n.routes.entries() == 0 })
+		until(t, "route retired", func() bool { return n.router.Counts().Entries == 0 })
 	})
 }
 

@@ -99,9 +99,7 @@ func TestIdleMembersAreMeasuredOnlyOnRequest(t *testing.T) {
 	simulate(t, func(t testing.TB) {
 		n, l := listenIn(t, wire.Minor)
 		held := func() int {
-			n.lag.mu.Lock()
-			defer n.lag.mu.Unlock()
-			return len(n.lag.trips) + len(n.lag.links)
+			return n.router.Counts().Measured
 		}
 		l.play(30*time.Millisecond, 500*time.Millisecond) // a room's greeting
 		time.Sleep(time.Minute)
@@ -112,14 +110,14 @@ func TestIdleMembersAreMeasuredOnlyOnRequest(t *testing.T) {
 			t.Errorf("an operator is shown %+v", all)
 		}
 		l.play(0, 3*time.Second)
-		if time.Sleep(forgetTrips + time.Second); held() != 0 {
+		if time.Sleep(5*time.Minute + time.Second); held() != 0 {
 			t.Errorf("%d records remain of a member that is idle again", held())
 		}
 	})
 }
 
 func TestMissingPongsAreLagOnlyIfTheClientSendsAny(t *testing.T) {
-	for answers, want := range map[bool]string{false: "", true: "cause: the player's connection (" + noPong + ")"} {
+	for answers, want := range map[bool]string{false: "", true: "cause: the player's connection (the client did not respond)"} {
 		t.Run(fmt.Sprint(answers), func(t *testing.T) {
 			simulate(t, func(t testing.TB) {
 				n, l := listenIn(t, wire.Minor)
@@ -159,7 +157,7 @@ func TestAStalledGatewayBlamesItselfOnce(t *testing.T) {
 			l.play(time.Second, 100*time.Millisecond)
 		}
 		time.Sleep(850 * time.Millisecond)
-		n.lag.stalls.Beat(time.Now().Add(-time.Second), 0)
+		n.router.AwaitSweep(time.Now().Add(-time.Second), 0)
 		time.Sleep(time.Minute)
 		const want = "cause: the gateway (its process was stopped or got no CPU)"
 		if _, got, _ := strings.Cut(n.recorded(history.Lag), "; "); got != want {
@@ -175,17 +173,9 @@ func TestOutageFromTheStartIsRecorded(t *testing.T) {
 		n.dir.put(h.at(room, 1))
 		n.connect().join(h, 1)
 		h.stop()
-		time.Sleep(2 * longOutage)
+		time.Sleep(10 * time.Second)
 		if got := n.recorded(history.Lag); !strings.Contains(got, "so far") || !strings.Contains(got, "cause: the room") {
 			t.Errorf("got %q", got)
 		}
 	})
-}
-
-func TestProbeRoundsWrapAround(t *testing.T) {
-	for round, due := range map[uint16]bool{0xffff: false, 0: false, 1: true, 2: true, 0x8000: true} {
-		if s := (session{probeRound: 1}); s.probeDue(round) != due {
-			t.Errorf("round %#x: want %v", round, due)
-		}
-	}
 }

@@ -3,7 +3,6 @@ package gateway
 import (
 	"encoding/json"
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -113,7 +112,7 @@ func TestWatchedPages(t *testing.T) {
 		}
 		players[0].send(wire.Quit{Ref: 7})
 		players[1].ws.Close()
-		until(t, "one watch is left", func() bool { return testutil.ToFloat64(n.metrics.watches) == 1 })
+		until(t, "one watch is left", func() bool { return testutil.ToFloat64(n.metrics.Watches) == 1 })
 		n.dir.opens(false)
 		if f, rooms := players[2].nextPage(); !f.Update || len(rooms) != 2 || !rooms[0].Gone {
 			t.Errorf("the last one has %+v", f)
@@ -127,7 +126,7 @@ func TestWatchedPages(t *testing.T) {
 // watchesAre waits until there are so many watches.
 func (n *node) watchesAre(want float64) {
 	n.t.Helper()
-	until(n.t, fmt.Sprintf("%v watches are left", want), func() bool { return testutil.ToFloat64(n.metrics.watches) == want })
+	until(n.t, fmt.Sprintf("%v watches are left", want), func() bool { return testutil.ToFloat64(n.metrics.Watches) == want })
 }
 
 // Nobody is told of a page that stays as it is.
@@ -189,7 +188,7 @@ func TestWatchIsRefused(t *testing.T) {
 		looks := len(n.dir.listed())
 		until(t, "the hosts are asked again", func() bool { return len(n.dir.listed()) > looks })
 		p.nothingMore()
-		if got := testutil.ToFloat64(n.metrics.watches); got != 1 {
+		if got := testutil.ToFloat64(n.metrics.Watches); got != 1 {
 			t.Errorf("%v watches, want 1", got)
 		}
 	})
@@ -209,7 +208,7 @@ func TestNewcomerHearsOfAFailedLook(t *testing.T) {
 		first.send(wire.Browse{Ref: 2, Watch: true, Kind: "chat"})
 		until(t, "the hosts are asked", func() bool { return len(n.dir.listed()) == 1 })
 		second.send(wire.Browse{Ref: 3, Watch: true, Kind: "chat"})
-		until(t, "two watch", func() bool { return testutil.ToFloat64(n.metrics.watches) == 2 })
+		until(t, "two watch", func() bool { return testutil.ToFloat64(n.metrics.Watches) == 2 })
 		close(failed)
 		first.nextError(wire.CodeUnavailable)
 		if e := second.nextError(wire.CodeUnavailable); e.Ref != 3 || e.Text != "not now" {
@@ -244,7 +243,7 @@ func TestRefIsWatchedAgainDuringALook(t *testing.T) {
 		n.watchesAre(1)
 		p.nothingMore()
 		p.send(wire.Quit{Ref: 6})
-		until(t, "nobody watches", func() bool { return testutil.ToFloat64(n.metrics.watches) == 0 })
+		until(t, "nobody watches", func() bool { return testutil.ToFloat64(n.metrics.Watches) == 0 })
 	})
 }
 
@@ -253,38 +252,15 @@ func TestClosingGatewayListsNothing(t *testing.T) {
 	protocolTest(t, func(t testing.TB) {
 		n := start(t)
 		p := n.connect()
-		closed := func(is bool) {
-			n.group.mu.Lock()
-			defer n.group.mu.Unlock()
-			n.group.closed = is
-		}
-		closed(true)
-		defer closed(false)
+		n.group.Close()
 		for ref, watch := range map[uint32]bool{5: false, 6: true} {
 			p.send(wire.Browse{Ref: ref, Watch: watch, Kind: "chat"})
 			if e := p.nextError(wire.CodeUnavailable); e.Ref != ref || e.RetryMS == 0 {
 				t.Errorf("browse, watching %t: %+v", watch, e)
 			}
 		}
-		if got := testutil.ToFloat64(n.metrics.watches); got != 0 {
+		if got := testutil.ToFloat64(n.metrics.Watches); got != 0 {
 			t.Errorf("%v watches", got)
 		}
 	})
-}
-
-// Frames are counted under their names.
-func TestFramesHaveNames(t *testing.T) {
-	var examples []struct {
-		Frame, From string
-		Type        wire.Type
-	}
-	text, err := os.ReadFile("../wire/testdata/frames.json")
-	must(t, err)
-	must(t, json.Unmarshal(text, &examples))
-	names := map[string]map[wire.Type]string{"client": clientTypes, "gateway": gatewayTypes}
-	for _, e := range examples {
-		if got := typeLabel(e.Type, names[e.From]); got != strings.ReplaceAll(e.Frame, " ", "_") {
-			t.Errorf("the frame %s is counted as %s", e.Frame, got)
-		}
-	}
 }

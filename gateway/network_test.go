@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/cluster/link"
-	"github.com/limpet-games/limpet/internal/sys/socket"
+	sys "github.com/limpet-games/limpet/internal/sys/socket"
 	"github.com/limpet-games/limpet/internal/testkit/simnet"
 	"github.com/limpet-games/limpet/internal/testkit/wait"
 )
@@ -141,7 +141,7 @@ func (l loopback) configure(c *Config) {
 		header: never, httpIdle: never, redial: never, vacate: never,
 		pathCheck: 0, // the tests' players answer pings only while they read
 	}
-	c.Batcher, _ = socket.NewBatcher(2) // nil where the system has no io_uring
+	c.Batcher, _ = sys.NewBatcher(2) // nil where the system has no io_uring
 	l.t.Cleanup(c.Batcher.Close)
 }
 

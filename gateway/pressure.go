@@ -31,15 +31,15 @@ func (g *Gateway) closeSlowest() {
 	}
 	var all []cost
 	for _, c := range g.conns.all() {
-		if c.out.closing() {
+		if c.Closing() {
 			continue
 		}
-		n, _ := c.out.depth()
-		all = append(all, cost{c, n, c.idle()})
+		n, _ := c.Out.Depth()
+		all = append(all, cost{c, n, c.Idle()})
 	}
 	slices.SortFunc(all, func(a, b cost) int { return cmp.Or(cmp.Compare(b.bytes, a.bytes), cmp.Compare(b.idle, a.idle)) })
 	for _, one := range all[:min(len(all), 1+len(all)/closeShare)] {
-		g.metrics.pressureRejected.WithLabelValues("connection").Inc()
-		one.c.close(wire.CloseSlow, "gateway is "+reason.TextShortOfResources)
+		g.metrics.PressureRejected.WithLabelValues("connection").Inc()
+		one.c.Close(wire.CloseSlow, "gateway is "+reason.TextShortOfResources)
 	}
 }

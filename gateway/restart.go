@@ -25,7 +25,7 @@ func (g *Gateway) DrainForRestart(ctx context.Context, spread time.Duration) {
 func (g *Gateway) Vacate(ctx context.Context) (since time.Time) {
 	g.checkPaths(ctx)
 	since = time.Now()
-	g.loops.accepting.Lock() // clients that return at once wait in the kernel's queue, instead of being refused
+	g.sockets.PauseAccepting() // clients that return at once wait in the kernel's queue, instead of being refused
 	g.closeAll(restarting)
 	await(ctx, g.cfg.timeouts.vacate, func() bool { return g.Connections() == 0 })
 	return since
@@ -34,7 +34,7 @@ func (g *Gateway) Vacate(ctx context.Context) (since time.Time) {
 // Reopen undoes Vacate.
 func (g *Gateway) Reopen() {
 	g.conns.setDraining(false) // before the clients in the listener's queue are accepted
-	g.loops.accepting.Unlock()
+	g.sockets.ResumeAccepting()
 }
 
 // OwnKey returns the key that the gateway has generated because Config.Keys was empty, or nil.

@@ -1,10 +1,12 @@
 package gateway
 
 import (
+	"slices"
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/gateway/internal/resumetoken"
+	"github.com/limpet-games/limpet/gateway/internal/socket"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -23,24 +25,23 @@ func (c *conn) handleResume(msg []byte) error {
 	t, err := c.checkResume(f)
 	if err != nil {
 		e := wire.CodeOf(err)
-		c.g.sampledLog.Info().Err(err).Func(c.name).Msg("resume rejected")
+		c.g.sampledLog.Info().Err(err).Func(c.Describe).Msg("resume rejected")
 		c.refuseJoin("resume", f.Ref, e)
 		if e.Code == wire.CodeBadToken && e != resumetoken.ErrUnknownKey {
 			c.ensureExtra().badTokens++
 		}
 		if e := c.extra.Load(); e != nil && e.badTokens > maxForged {
-			return &closeError{wire.CloseFlood, "too many invalid resume tokens"}
+			return socket.CloseWith(wire.CloseFlood, "too many invalid resume tokens")
 		}
 		return nil
 	}
-	c.start(&request{
-		c: c, what: "resume", ref: f.Ref, resumes: t.Room,
-		// The token proves that the room existed, so a store that does not know the room has lost it. Instances older
-		// than the token's epoch must not respond: a partitioned host does not know about seats reserved since.
-		lookup: directory.Request{Room: t.Room, Mode: wire.ModeJoin, After: max(wire.Epoch(t.Incarnation), t.Epoch) - 1},
-		why:    peer.WhyResume, member: t.Member, generation: t.Generation, tokenEpoch: t.Epoch, incarnation: t.Incarnation,
-		at: f.At, data: append([]byte(nil), f.Data...), state: f.State, invited: t.Invited,
-	})
+	q := c.newRequest("resume", f.Ref)
+	// The token proves that the room existed, so a store that does not know the room has lost it. Instances older
+	// than the token's epoch must not respond: a partitioned host does not know about seats reserved since.
+	q.Lookup = directory.Request{Room: t.Room, Mode: wire.ModeJoin, After: max(wire.Epoch(t.Incarnation), t.Epoch) - 1}
+	q.Why, q.Member, q.Generation, q.TokenEpoch, q.Incarnation, q.Invited = peer.WhyResume, t.Member, t.Generation, t.Epoch, t.Incarnation, t.Invited
+	q.At, q.State, q.Data = f.At, f.State, slices.Clone(f.Data)
+	c.start(q)
 	return nil
 }
 
@@ -67,4 +68,12 @@ func (c *conn) checkResume(f wire.Resume) (resumetoken.Token, error) {
 func (g *Gateway) SetTokenKeys(keys [][]byte) error {
 	defer g.deriveGuestKeys()
 	return g.tokens.SetKeys(keys)
+}
+
+// IssueToken implements routing.Player. The expiry uses the cluster clock, because another
+// gateway may verify the token.
+func (c *conn) IssueToken(t resumetoken.Token, data string) []byte {
+	now := c.g.cfg.Mesh.Clock().At(time.Now())
+	t.User, t.Data, t.Expires = c.resumeUser(), resumetoken.HashData([]byte(data)), now.Add(c.g.limits.TokenFor).Unix()
+	return c.g.tokens.Issue(t)
 }

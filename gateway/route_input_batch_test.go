@@ -101,7 +101,7 @@ func TestInputsWaitOnlyWhileTheyMay(t *testing.T) {
 		},
 		"full batch": func(r *pacedRoom) {
 			for range 8 {
-				r.input(maxInputBatch / 8)
+				r.input(2 << 10)
 			}
 			r.input(1)
 		},

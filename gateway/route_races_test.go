@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"context"
 	"testing"
 	"time"
 
@@ -23,34 +22,6 @@ func (p *player) wantCutOff() {
 func (a attachment) refuseAsOwnClient() {
 	refusal := peer.AppendRefused(nil, a.who(a.Generation), wire.CodeOf(reason.Refuse(reason.SameClient)))
 	_ = a.link.Send(peer.KindRefused, refusal, reason.SameClient.Append(nil)) // the test then misses its effect
-}
-
-// A host has restarted in place. The gateway redials it and reattaches, and then learns of the room's new epoch over a
-// second link. If it attached there too, the room could handle the first attach last, and dismiss the second.
-func TestRouteKeepsToOneLinkOfAHost(t *testing.T) {
-	simulate(t, func(t testing.TB) {
-		n, h := start(t), startHost(t, "h#1")
-		n.dir.put(h.at(room, 10))
-		p := n.connect()
-		_, a := p.join(h, 10)
-		a.link.Close(nil)
-		first := h.nextAttach()
-
-		mesh, ln := newMesh(t, "other#1"), listen(t, 0) // a mesh does not dial a node to which it has a link
-		runUntil(t, func(ctx context.Context) error { return mesh.Run(ctx, ln) })
-		second, err := mesh.Link(t.Context(), h.id, h.addr)
-		must(t, err)
-		rec := &recovery{g: n.Gateway, route: n.routes.byRoom(room)}
-		must(t, rec.bind(newHostLink(second), h.at(room, 11)))
-		networkOf(t).settle()
-		for len(h.got) > 0 {
-			if m := <-h.got; m.kind == peer.KindAttach {
-				t.Fatal("the member was attached over both links")
-			}
-		}
-		first.accept(1, 11, wire.HowResumed, 0)
-		p.nextAttached()
-	})
 }
 
 // The response to an attach of a session that has ended is not the one that the member's next connection waits for.
@@ -115,7 +86,7 @@ func TestResumeBesideDeadConnectionsDoesNotWait(t *testing.T) {
 			p.send(wire.Resume{Ref: 1, Token: j.Token, Data: []byte("hi")})
 			h.nextAttach().accept(gen, 10, wire.HowResumed, 0)
 			p.nextJoined()
-			if took := time.Since(began); took >= attachPoll.Initial {
+			if took := time.Since(began); took >= 20*time.Millisecond {
 				t.Errorf("generation %d took %v", gen, took)
 			}
 		}

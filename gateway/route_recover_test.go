@@ -74,12 +74,12 @@ func TestLinkBreaksButHostLives(t *testing.T) {
 		if b.Why != peer.WhyReattach || b.Member != j.Member {
 			t.Fatalf("attach: %+v", b.Attach)
 		}
-		r := n.routes.byHandle(b.Handle) // its room pauses for an hour, as in a store outage
-		r.mu.Lock()
-		due := r.members[j.Member].dueLocked(time.Now().Add(time.Hour))
-		r.mu.Unlock()
-		if due {
-			t.Error("a host that has not answered yet is asked again")
+		n.router.Sweep(time.Now().Add(time.Hour), false) // its room pauses for an hour, as in a store outage
+		networkOf(t).settle()
+		for len(h.got) > 0 {
+			if m := <-h.got; m.kind == peer.KindAttach {
+				t.Error("a host that has not answered yet is asked again")
+			}
 		}
 		b.accept(1, 10, wire.HowResumed, 0)
 		if f := p.nextAttached(); f.Epoch != 10 || f.How != wire.HowResumed {
@@ -129,7 +129,7 @@ func TestHostRestartsInPlace(t *testing.T) {
 		asked := len(n.dir.requests())
 		n.dir.restarts("h#1", time.Now().Add(time.Minute))
 		h.stop()
-		until(t, "one who waits for the host", func() bool { return n.hosts.restarts.count() == 1 })
+		until(t, "one who waits for the host", func() bool { return n.router.Counts().Restarts == 1 })
 		h.open(h.addr)
 		for range 2 {
 			b := h.nextAttach()
@@ -146,7 +146,7 @@ func TestHostRestartsInPlace(t *testing.T) {
 		if all := n.dir.requests(); len(all) != asked {
 			t.Errorf("requests %+v: a host that restarts needs no lookup", all[asked:])
 		}
-		until(t, "the end of the waiting", func() bool { return n.hosts.restarts.count() == 0 })
+		until(t, "the end of the waiting", func() bool { return n.router.Counts().Restarts == 0 })
 	})
 }
 
@@ -367,7 +367,7 @@ func TestDisconnectWhileFinding(t *testing.T) {
 		q.nextAttached()
 		q.ws.Close()
 		h2.next(peer.KindRelease)
-		until(t, "no route left", func() bool { return n.routes.entries() == 0 })
+		until(t, "no route left", func() bool { return n.router.Counts().Entries == 0 })
 	})
 }
 

@@ -285,13 +285,16 @@ func (w *table) rest() {
 				there++
 			}
 		}
-		r := w.n.routes.byRoom(room)
-		if r == nil {
-			return there == 0
+		at, _ := w.n.Where(room)
+		attached := 0
+		for _, c := range w.n.conns.all() {
+			for _, m := range c.Memberships() {
+				if m.Attached {
+					attached++
+				}
+			}
 		}
-		r.mu.RLock()
-		defer r.mu.RUnlock()
-		return len(r.live) == there && len(r.members) == there
+		return attached == there && at.Members == there
 	})
 }
 
@@ -482,7 +485,7 @@ func (v *viewer) take(msg []byte) error {
 		return fmt.Errorf("left: % x", msg)
 	case wire.TypeError:
 		f, err := wire.DecodeError(msg)
-		if err != nil || !transient(f.Code) {
+		if err != nil || f.Code/100 != 2 {
 			return fmt.Errorf("%+v, %w", f, err)
 		}
 		v.ws.WriteMessage(websocket.BinaryMessage,

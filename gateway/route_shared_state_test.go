@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"fmt"
 	"slices"
 	"testing"
 
@@ -142,7 +141,7 @@ func TestSlowClientIsOwedState(t *testing.T) {
 		f := wire.State{Flags: wire.StateCatchesUp, Version: 1, Body: make([]byte, 8<<10)}
 		a.show(10, f)
 		quick.nextState(f)
-		for f.Flags = 0; testutil.ToFloat64(n.metrics.out[wire.TypeOwed]) == 0; quick.nextState(f) {
+		for f.Flags = 0; testutil.ToFloat64(n.metrics.Out[wire.TypeOwed]) == 0; quick.nextState(f) {
 			if f.Version++; f.Version > 1000 {
 				t.Fatal("it was never owed state")
 			}
@@ -209,7 +208,7 @@ func TestLargeStateIsNotLeftOut(t *testing.T) {
 		until(t, "changes are left out", func() bool {
 			f.Version++
 			a.show(10, wire.State{Version: f.Version, Body: f.Body})
-			return testutil.ToFloat64(n.metrics.out[wire.TypeOwed]) > 0
+			return testutil.ToFloat64(n.metrics.Out[wire.TypeOwed]) > 0
 		})
 		for i := range pieces {
 			got, err := p.nextPiece(wire.MaxPayload)
@@ -245,101 +244,4 @@ func TestDeltasWaitBehindALargeState(t *testing.T) {
 			p.nextState(f)
 		}
 	})
-}
-
-// stateFrame makes a frame of a room's state.
-func stateFrame(n uint32, flags wire.StateFlags, size int, common bool) *frame {
-	f := frameOf(wire.State{Handle: 1, Flags: flags, Version: wire.Version(n), Body: make([]byte, size)}.Append(nil))
-	f.common = common
-	return f
-}
-
-// kinds lists the types of what waits, with the versions of states.
-func (o *outbox) kinds() (out []string) {
-	for _, f := range o.queue {
-		if f == nil {
-			continue
-		}
-		name := gatewayTypes[f.typ()]
-		if f.typ() == wire.TypeState {
-			name += fmt.Sprint(f.b[2+13])
-		}
-		out = append(out, name)
-	}
-	return out
-}
-
-func TestNothingPassesState(t *testing.T) {
-	for _, flags := range []wire.StateFlags{0, wire.StateCatchesUp} {
-		o := still(Limits{})
-		o.add(t, ackFrame(wire.Ack{Handle: 1}))
-		o.add(t, numbered(1, wire.TypeLatest, 3, 8))
-		o.add(t, stateFrame(1, flags, 8, true))
-		o.add(t, numbered(1, wire.TypeLatest, 6, 8))
-		o.add(t, ackFrame(wire.Ack{Handle: 1}))
-		if got := fmt.Sprint(o.kinds()); got != "[state1 latest ack]" {
-			t.Errorf("queue %s", got)
-		}
-	}
-}
-
-func TestWhatStateIsLeftOut(t *testing.T) {
-	o := still(Limits{})
-	left := func(wantWaits, wantLeft bool, want string) {
-		t.Helper()
-		waits, left := o.dropDeltas(1)
-		if got := fmt.Sprint(o.kinds()); waits != wantWaits || left != wantLeft || got != want {
-			t.Errorf("queue %s (%t, %t), want %s (%t, %t)", got, waits, left, want, wantWaits, wantLeft)
-		}
-	}
-	message := func(n uint32) { t.Helper(); o.add(t, numbered(1, wire.TypeMessage, n, 8)) }
-	message(1)
-	left(false, false, "[message]")
-	o.add(t, stateFrame(1, 0, 8, true))
-	message(2)
-	o.add(t, stateFrame(2, 0, 8, true))
-	message(3)
-	o.writing = false // the socket may have room
-	left(true, false, "[message state1 message state2 message]")
-	o.writing = true
-	left(true, true, "[message owed message message]")
-	o.add(t, stateFrame(3, wire.StateCatchesUp, 8, true))
-	message(4)
-	left(true, true, "[message owed message message state3 message owed]")
-	o.add(t, stateFrame(4, wire.StateCatchesUp, 8, true))
-	o.add(t, stateFrame(5, 0, 8, true))
-	left(true, true, "[message owed message message state3 message owed state4 owed]")
-
-	o = still(Limits{})
-	o.add(t, stateFrame(1, 0, 8, true))
-	o.off = 5 // half of it is out
-	left(false, false, "[state1]")
-	o.add(t, stateFrame(2, 0, 8, true))
-	left(true, true, "[state1 owed]")
-}
-
-// What all see is there once, however many sockets it waits for; what one sees is there for it alone.
-func TestOnlyAMembersOwnStateCounts(t *testing.T) {
-	o := still(Limits{OutboxBytes: 100 << 10})
-	o.add(t, numbered(1, wire.TypeMessage, 1, 8))
-	before, _ := o.depth()
-	for i := range uint32(16) {
-		o.add(t, stateFrame(i, wire.StateCatchesUp, wire.MaxPayload, true))
-	}
-	if bytes, frames := o.depth(); bytes != before || frames != 17 {
-		t.Errorf("%d frames count %d bytes, want %d", frames, bytes, before)
-	}
-	o.add(t, stateFrame(1, 0, wire.MaxPayload, false))
-	if _, over := o.offer(stateFrame(1, 0, wire.MaxPayload, false)); !over {
-		t.Error("more of a member's own was taken than its outbox may hold")
-	}
-	for !o.emptyLocked() {
-		p, s := o.gatherLocked()
-		n := min(len(p), 50_000)
-		s.drop()
-		o.forgetLocked(n)
-	}
-	if o.backlog != nil {
-		t.Errorf("%d bytes count when nothing waits", o.bytes)
-	}
 }

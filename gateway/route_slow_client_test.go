@@ -44,7 +44,7 @@ func TestSlowClientIsCutAlone(t *testing.T) {
 
 // cut reports whether a connection's end has been decided.
 func (n *node) cut() bool {
-	return n.Connections() < 2 || slices.ContainsFunc(n.conns.all(), func(c *conn) bool { return c.out.closing() })
+	return n.Connections() < 2 || slices.ContainsFunc(n.conns.all(), func(c *conn) bool { return c.Closing() })
 }
 
 // late is a room with a client that has read nothing until it fell behind, and one
@@ -71,7 +71,7 @@ func startLate(t testing.TB, change func(*Limits)) *late {
 	setReadBuffer(t, l.slow.ws.NetConn(), 8<<10)
 	l.joined, _ = l.slow.join(l.h, 10)
 	_, l.to = l.quick.join(l.h, 10)
-	for testutil.ToFloat64(l.metrics.behind) == 0 {
+	for testutil.ToFloat64(l.metrics.Behind) == 0 {
 		if l.say(8 << 10); l.seq > 1000 {
 			t.Fatal("it never fell behind")
 		}
@@ -115,8 +115,8 @@ func TestSlowClientCatchesUp(t *testing.T) {
 		for range 10 {
 			l.say(8 << 10)
 		}
-		until(t, "it is told to wait", func() bool { return testutil.ToFloat64(l.metrics.out[wire.TypeWaiting]) > 0 })
-		if n := testutil.ToFloat64(l.metrics.recovering); n != 0 {
+		until(t, "it is told to wait", func() bool { return testutil.ToFloat64(l.metrics.Out[wire.TypeWaiting]) > 0 })
+		if n := testutil.ToFloat64(l.metrics.Recovering); n != 0 {
 			t.Errorf("%v rooms are being found", n)
 		}
 		l.read()
@@ -131,7 +131,7 @@ func TestSlowClientCatchesUp(t *testing.T) {
 		if l.Connections() != 2 {
 			t.Error("it was cut")
 		}
-		if n := testutil.ToFloat64(l.metrics.recovering); n != 0 {
+		if n := testutil.ToFloat64(l.metrics.Recovering); n != 0 {
 			t.Errorf("%v rooms are being found", n)
 		}
 		l.mustTend(0)
@@ -140,10 +140,8 @@ func TestSlowClientCatchesUp(t *testing.T) {
 
 func (l *late) mustTend(want int) {
 	l.t.Helper()
-	l.routes.mu.RLock()
-	defer l.routes.mu.RUnlock()
-	if len(l.routes.detached) != want {
-		l.t.Errorf("the sweep looks after %d rooms, want %d", len(l.routes.detached), want)
+	if got := l.router.Counts().Swept; got != want {
+		l.t.Errorf("the sweep looks after %d rooms, want %d", got, want)
 	}
 }
 

@@ -14,21 +14,15 @@ func (g *Gateway) Shed(n int, spread time.Duration) int {
 	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	idle := 0
 	for i, c := range all {
-		if !c.hasSessions() {
+		if c.RoomCount() == 0 {
 			all[i], all[idle] = all[idle], c
 			idle++
 		}
 	}
 	all = all[:min(n, len(all))]
 	for i, c := range all {
-		c.goAway(spread*time.Duration(i)/time.Duration(len(all)), rebalancing)
+		c.GoAway(spread*time.Duration(i)/time.Duration(len(all)), rebalancing)
 	}
-	g.metrics.shed.Add(float64(len(all)))
+	g.metrics.Shed.Add(float64(len(all)))
 	return len(all)
-}
-
-func (c *conn) hasSessions() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.sessions != nil
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/limpet-games/limpet/gateway/internal/socket/handshakes"
 )
 
 func staticRequest(path string) string {
@@ -102,9 +104,7 @@ func TestDownloadsDoNotKeepPlayersOut(t *testing.T) {
 			must(t, c.nc.Close())
 		}
 		until(t, "no download is counted", func() bool {
-			n.http.static.mu.Lock()
-			defer n.http.static.mu.Unlock()
-			return len(n.http.static.open) == 0
+			return n.sockets.Counts().Downloads == 0
 		})
 		if n.counted() < 0 {
 			t.Errorf("%d connections are counted", n.counted())
@@ -124,7 +124,7 @@ func TestStaticConnectionsPerAddress(t *testing.T) {
 	status := func(from, request string) int {
 		return n.request("PROXY TCP4 " + from + " 192.0.2.99 1 2\r\n" + request).response().StatusCode
 	}
-	for i := range 2 * staticPerAddress {
+	for i := range 2 * 8 {
 		if got := status("192.0.2.1", staticRequest("/big")); got != http.StatusOK {
 			t.Fatalf("download %d: status %d", i, got)
 		}
@@ -132,7 +132,7 @@ func TestStaticConnectionsPerAddress(t *testing.T) {
 	if got := status("192.0.2.1", staticRequest("/big")); got != http.StatusServiceUnavailable {
 		t.Errorf("beyond the limit: status %d", got)
 	}
-	if got := status("192.0.2.1", goodHandshake+"\r\n"); got != http.StatusSwitchingProtocols {
+	if got := status("192.0.2.1", handshakes.Good+"\r\n"); got != http.StatusSwitchingProtocols {
 		t.Errorf("a player at that address: status %d", got)
 	}
 	if got := status("192.0.2.2", staticRequest("/big")); got != http.StatusOK {

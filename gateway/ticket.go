@@ -39,17 +39,18 @@ func (q *request) restrictToTicket() *wire.Error {
 	if q.c.id.Rooms == nil {
 		return nil
 	}
+	q.Ticketed = true
 	var c struct{ Limpet ticket.Grant }
 	if json.Unmarshal(q.c.id.Claims, &c) != nil {
 		return nil // the claims of the game's own tokens may have any form
 	}
 	switch g := c.Limpet; {
-	case g.Incarnation != 0 && q.lookup.Mode == wire.ModeCreate:
+	case g.Incarnation != 0 && q.Lookup.Mode == wire.ModeCreate:
 		return wire.Refuse(wire.CodeRoomExists, "the ticket is for a room that already exists")
 	case g.Incarnation != 0:
-		q.incarnation, q.lookup.Mode, q.lookup.After = g.Incarnation, wire.ModeJoin, wire.Epoch(g.Incarnation)-1
-	case g.After != 0 && q.lookup.Mode != wire.ModeJoin:
-		q.lookup.Make = &directory.Made{After: g.After}
+		q.Incarnation, q.Lookup.Mode, q.Lookup.After = g.Incarnation, wire.ModeJoin, wire.Epoch(g.Incarnation)-1
+	case g.After != 0 && q.Lookup.Mode != wire.ModeJoin:
+		q.Lookup.Make = &directory.Made{After: g.After}
 	}
 	return nil
 }

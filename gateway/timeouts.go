@@ -1,6 +1,10 @@
 package gateway
 
-import "time"
+import (
+	"time"
+
+	"github.com/limpet-games/limpet/gateway/internal/socket"
+)
 
 // timeouts holds the deadlines that are not among the Limits. Only tests change them: on real sockets they must not
 // expire because the machine is slow.
@@ -12,6 +16,12 @@ type timeouts struct {
 }
 
 var defaultTimeouts = timeouts{
-	header: headerTimeout, httpIdle: httpIdleTimeout, redial: redialTimeout, pathCheck: pathCheckTimeout,
+	header: headerTimeout, httpIdle: httpIdleTimeout, redial: redialTimeout, pathCheck: socket.PathCheckTimeout,
 	vacate: vacateTimeout,
 }
+
+const (
+	headerTimeout   = 3 * time.Second
+	httpIdleTimeout = 30 * time.Second
+	redialTimeout   = 300 * time.Millisecond
+)

@@ -128,11 +128,11 @@ func TestSessionOfADepartedMemberPrecedesItsNextStay(t *testing.T) {
 		n.dir.put(h2.at(room, 11))
 		other.dir.put(h2.at(room, 11))
 		h1.stop()
-		if a := h2.nextAttach(); a.TokenEpoch != departedEpoch {
+		if a := h2.nextAttach(); a.TokenEpoch != 1 {
 			t.Errorf("reattach: %+v", a.Attach)
 		}
 		other.connectAt(wire.MinMinor).send(wire.Resume{Ref: 5, Token: token, Data: []byte("hi")})
-		if a := h2.nextAttach(); a.Generation != departedGeneration {
+		if a := h2.nextAttach(); a.Generation != 1 {
 			t.Errorf("resume: %+v", a.Attach)
 		}
 	})

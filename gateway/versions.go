@@ -8,6 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/limpet-games/limpet/gateway/internal/socket"
 	"github.com/limpet-games/limpet/internal/clientversion"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -60,7 +61,7 @@ func (g *Gateway) sweepVersions() {
 			if refusal != nil {
 				c.dismiss(refusal)
 			} else if news {
-				c.sendNow(encode(update))
+				c.SendNow(socket.Encode(update))
 			}
 		}
 	}

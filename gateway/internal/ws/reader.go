@@ -32,10 +32,7 @@ type Reader struct {
 	buf  *[Chunk]byte // nil while nothing is buffered
 	r, w int          // buf[r:w] is still to be handled
 
-	open bool // the rest of a fragmented message is still to come
-	part bool // head has been read, but not all of its frame
-	head header
-	got  int     // bytes of the frame that are in msg
+	open bool    // the rest of a fragmented message is still to come
 	body *[]byte // the buffer of msg, from bodies; nil without
 	msg  []byte  // a message that consists of several pieces
 }
@@ -77,10 +74,7 @@ func (r *Reader) frame() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.part, r.head, r.got = true, h, 0
-	msg, err := r.payload(h)
-	r.part = err != nil
-	return msg, err
+	return r.payload(h)
 }
 
 // payload reads the rest of a frame.
@@ -185,7 +179,7 @@ func (r *Reader) plain() bool {
 // Release returns the reader's buffers to their pools. No other call may follow.
 func (r *Reader) Release() {
 	r.dropMessage()
-	r.open, r.part = false, false
+	r.open = false
 	r.r, r.w = 0, 0
 	r.dropChunk()
 }
@@ -256,14 +250,14 @@ func (r *Reader) piece(h header) error {
 	at := len(r.msg)
 	r.msg = r.msg[:at+h.n]
 	p := r.msg[at:]
-	r.got = copy(p, r.buffered())
-	r.r += r.got
-	for r.got < len(p) {
-		m, err := r.source().read(p[r.got:])
+	got := copy(p, r.buffered())
+	r.r += got
+	for got < len(p) {
+		m, err := r.source().read(p[got:])
 		if err != nil {
 			return unexpected(err)
 		}
-		r.got += m
+		got += m
 	}
 	unmask(p, h.key)
 	r.open = !h.fin

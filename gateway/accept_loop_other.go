@@ -1,8 +1,0 @@
-//go:build !linux
-
-package gateway
-
-import "net"
-
-// newLoopListener returns nil: loops need Linux.
-func newLoopListener(pacedListener) net.Listener { return nil }

@@ -1,0 +1,8 @@
+//go:build !linux
+
+package socket
+
+import "net"
+
+// newLoopListener returns nil: loops need Linux.
+func newLoopListener(pacedListener) net.Listener { return nil }

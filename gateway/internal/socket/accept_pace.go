@@ -1,0 +1,62 @@
+package socket
+
+import (
+	"net"
+	"net/netip"
+	"time"
+
+	"github.com/limpet-games/limpet/gateway/internal/ratelimit"
+)
+
+// tlsCost is how many plain connections one over TLS counts for.
+const tlsCost = 3
+
+func newAcceptPacer(cfg *Config) *ratelimit.AcceptPacer {
+	interval := time.Second / time.Duration(cfg.Limits.Accepts)
+	if cfg.TLS != nil {
+		interval *= tlsCost
+	}
+	return ratelimit.NewAcceptPacer(interval)
+}
+
+// pacedListener limits the accept rate; excess connections wait in the kernel's queue, where they cost almost nothing.
+// It closes connections whose address is at its limit.
+type pacedListener struct {
+	net.Listener
+	srv  *Server
+	done <-chan struct{} // closed when the gateway stops
+}
+
+// Accept implements net.Listener.
+func (p pacedListener) Accept() (net.Conn, error) {
+	for {
+		nc, err := p.Listener.Accept()
+		if err != nil {
+			return nil, err
+		}
+		if p.waitTurn(peerAddr(nc.RemoteAddr())) {
+			return p.wrap(nc), nil
+		}
+		nc.Close()
+	}
+}
+
+// waitTurn delays an accepted connection to keep the accept rate. It returns false if the address is at its limit.
+func (p pacedListener) waitTurn(peer netip.Addr) bool {
+	if !p.srv.addresses.MayAddHTTP(peer, int(p.srv.http.open.Load())) {
+		return false
+	}
+	p.srv.pending.slots.awaitShortQueue(p.done)
+	wait := p.srv.accepts.Reserve(time.Now())
+	if wait == 0 {
+		return true
+	}
+	p.srv.metrics.AcceptsPaced.Inc()
+	t := time.NewTimer(wait)
+	defer t.Stop()
+	select {
+	case <-t.C:
+	case <-p.done:
+	}
+	return true
+}
