@@ -6,8 +6,6 @@ import { defineConfig } from 'vitepress';
 import { checkLinks } from './links';
 import { fromGitHub, slugify } from './markdown';
 import { otherMarkdown, REPOSITORY, root, sidebar, sitePath } from './pages';
-import { addQueries } from './queries';
-import { search } from './search';
 
 const base = process.env.SITE_BASE || '/';
 const modules = join(root, 'tools/site/node_modules');
@@ -44,10 +42,7 @@ export default defineConfig({
       { text: 'Go API', link: 'https://pkg.go.dev/github.com/limpet-games/limpet' },
     ],
     sidebar: sidebar(),
-    search: {
-      provider: 'local',
-      options: { ...search, _render: (source, env, md) => addQueries(env.relativePath, md.render(source, env)) },
-    },
+    search: { provider: 'local', options: { detailedView: true } },
     notFound: { quote: 'The page may have moved. Try the search.' },
     socialLinks: [{ icon: 'github', link: REPOSITORY }],
     editLink: { pattern: `${REPOSITORY}/edit/main/:path` },
