@@ -2,20 +2,17 @@ package auth
 
 import (
 	"context"
-	"crypto"
-	"crypto/ecdsa"
-	"crypto/ed25519"
-	"crypto/elliptic"
 	"crypto/rsa"
-	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"math/big"
+	"math"
 	"net/http"
 	neturl "net/url"
 	"strings"
 
+	"github.com/go-jose/go-jose/v4"
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/limpet-games/limpet/internal/sys/textfile"
@@ -87,62 +84,34 @@ func (j *jwk) verifies() bool {
 
 // key returns the public key, and the one algorithm that it is for.
 func (j *jwk) key() (alg string, pub jwt.VerificationKey, err error) {
-	switch {
-	case j.Type == "RSA":
-		alg = RS256
-		pub, err = j.rsa()
-	case j.Type == "EC" && j.Curve == "P-256":
-		alg = ES256
-		pub, err = j.p256()
-	case j.Type == "OKP" && j.Curve == "Ed25519":
-		alg = EdDSA
-		var x []byte
-		if x, err = field(j.X, ed25519.PublicKeySize); err == nil {
-			pub = ed25519.PublicKey(x)
-		}
-	default:
-		err = fmt.Errorf("unsupported key type %q", j.Type)
+	alg, ok := algorithmOfType[j.Type]
+	if !ok {
+		return "", nil, fmt.Errorf("unsupported key type %q", j.Type)
 	}
-	if err != nil {
+	var parsed jose.JSONWebKey
+	if err := parsed.UnmarshalJSON(j.numbers()); err != nil {
 		return "", nil, err
 	}
-	return alg, pub, fits(pub.(crypto.PublicKey), alg)
+	if k, ok := parsed.Key.(*rsa.PublicKey); ok && (k.N.BitLen() > maxRSA || k.E < 3 || k.E > math.MaxInt32) {
+		return "", nil, errors.New("RSA key is out of range")
+	}
+	return alg, parsed.Key, fits(parsed.Key, alg)
 }
 
-func (j *jwk) rsa() (*rsa.PublicKey, error) {
-	n, err := field(j.N, 0)
-	if err != nil {
-		return nil, err
-	}
-	e, err := field(j.E, 0)
-	if err != nil {
-		return nil, err
-	}
-	exp := new(big.Int).SetBytes(e)
-	if len(n) > 1024 || !exp.IsInt64() || exp.Int64() < 3 || exp.Int64() > 1<<31-1 {
-		return nil, errors.New("RSA key is out of range")
-	}
-	return &rsa.PublicKey{N: new(big.Int).SetBytes(n), E: int(exp.Int64())}, nil
-}
+var algorithmOfType = map[string]string{"RSA": RS256, "EC": ES256, "OKP": EdDSA}
 
-func (j *jwk) p256() (*ecdsa.PublicKey, error) {
-	x, err := field(j.X, 32)
-	if err != nil {
-		return nil, err
-	}
-	y, err := field(j.Y, 32)
-	if err != nil {
-		return nil, err
-	}
-	point := append(append([]byte{4}, x...), y...) // the uncompressed form
-	return ecdsa.ParseUncompressedPublicKey(elliptic.P256(), point)
-}
+// maxRSA limits the bits of a key, and so the time that a token takes to verify.
+const maxRSA = 8192
 
-// field decodes a number in a key, of n bytes unless n is 0. Some issuers write it with padding.
-func field(s string, n int) ([]byte, error) {
-	b, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(s, "="))
-	if err == nil && (len(b) == 0 || n != 0 && len(b) != n) {
-		err = fmt.Errorf("invalid key field of %d bytes", len(b))
+// numbers returns the key without the members that verifying does not need. go-jose rejects a key for flaws in those,
+// and for the padding that some issuers write.
+func (j *jwk) numbers() []byte {
+	members := map[string]string{"kty": j.Type, "crv": j.Curve}
+	for name, number := range map[string]string{"n": j.N, "e": j.E, "x": j.X, "y": j.Y} {
+		if number != "" {
+			members[name] = strings.TrimRight(number, "=")
+		}
 	}
-	return b, err
+	text, _ := json.Marshal(members) // strings always encode
+	return text
 }

@@ -3,13 +3,15 @@
 package proxyproto
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"net/netip"
-	"strconv"
 	"strings"
+
+	"github.com/pires/go-proxyproto"
 )
 
 // MaxHeader is the maximum length of a header, including extensions.
@@ -33,77 +35,41 @@ func Begins(b []byte) bool {
 // Parse parses the header at the start of b and returns its length, or 0 if there is none. client is the zero Addr if
 // the connection is the balancer's own, or if the balancer does not know the client's address.
 func Parse(b []byte) (client netip.Addr, n int, err error) {
-	switch {
-	case bytes.HasPrefix(b, []byte(text)):
-		return parseText(b)
-	case bytes.HasPrefix(b, []byte(binary2)):
-		return parseBinary(b)
-	case strings.HasPrefix(text, string(b)) || strings.HasPrefix(binary2, string(b)):
-		return client, 0, ErrShort
+	if n, err = length(b); n == 0 {
+		return client, 0, err
 	}
-	return client, 0, nil
-}
-
-func parseText(b []byte) (client netip.Addr, n int, err error) {
-	line, _, whole := bytes.Cut(b[:min(len(b), maxText)], []byte("\r\n"))
-	switch {
-	case !whole && len(b) < maxText:
-		return client, 0, ErrShort
-	case !whole:
-		return client, 0, errors.New("unterminated PROXY header")
+	header, err := proxyproto.Read(bufio.NewReaderSize(bytes.NewReader(b[:n]), n))
+	if err != nil {
+		return client, 0, fmt.Errorf("invalid PROXY header: %w", err)
 	}
-	n = len(line) + 2
-	fields := strings.Split(string(line), " ")
-	if fields[1] == "UNKNOWN" {
-		return client, n, nil
-	}
-	if len(fields) != 6 || fields[1] != "TCP4" && fields[1] != "TCP6" || !port(fields[4]) || !port(fields[5]) {
-		return client, 0, fmt.Errorf("invalid PROXY header %q", line)
-	}
-	for _, s := range []string{fields[3], fields[2]} {
-		client, err = netip.ParseAddr(s)
-		if err != nil || client.Zone() != "" || client.Is4() != (fields[1] == "TCP4") {
-			return netip.Addr{}, 0, fmt.Errorf("invalid PROXY header %q", line)
-		}
+	if source, _, ok := header.IPs(); ok && header.Command.IsProxy() {
+		client, _ = netip.AddrFromSlice(source)
 	}
 	return client.Unmap(), n, nil
 }
 
-func port(s string) bool {
-	n, err := strconv.ParseUint(s, 10, 16)
-	return err == nil && strconv.FormatUint(n, 10) == s
-}
-
-func parseBinary(b []byte) (client netip.Addr, n int, err error) {
-	const fixed = len(binary2) + 4
-	if len(b) < fixed {
-		return client, 0, ErrShort
-	}
-	act, family, size := b[12], b[13], int(binary.BigEndian.Uint16(b[14:]))
-	n = fixed + size
+// length returns the length of the header at the start of b, or 0 and an error unless b has all of it. The library
+// would wait for the rest, which an event loop cannot.
+func length(b []byte) (int, error) {
+	const fixed = len(binary2) + 4 // up to the length of the rest
 	switch {
-	case act>>4 != 2 || act&0xf > 1 || family>>4 > 3 || family&0xf > 2:
-		return client, 0, fmt.Errorf("unsupported PROXY header: version %d with command %d for %#x", act>>4, act&0xf, family)
-	case n > MaxHeader:
-		return client, 0, fmt.Errorf("PROXY header of %d bytes: want at most %d", n, MaxHeader)
-	case len(b) < n:
-		return client, 0, ErrShort
-	}
-	addrs := b[fixed:n]
-	if act&0xf == 0 || family&0xf == 0 { // the balancer's own connection, or an unknown client
-		return client, n, nil
-	}
-	switch family >> 4 {
-	case 1:
-		if size < 2*4+2*2 {
-			return client, 0, errors.New("PROXY header has truncated addresses")
+	case bytes.HasPrefix(b, []byte(text)):
+		if line, _, whole := bytes.Cut(b[:min(len(b), maxText)], []byte("\r\n")); whole {
+			return len(line) + 2, nil
 		}
-		client = netip.AddrFrom4([4]byte(addrs))
-	case 2:
-		if size < 2*16+2*2 {
-			return client, 0, errors.New("PROXY header has truncated addresses")
+		if len(b) >= maxText {
+			return 0, errors.New("unterminated PROXY header")
 		}
-		client = netip.AddrFrom16([16]byte(addrs)).Unmap()
+	case bytes.HasPrefix(b, []byte(binary2)) && len(b) >= fixed:
+		n := fixed + int(binary.BigEndian.Uint16(b[fixed-2:]))
+		if n > MaxHeader {
+			return 0, fmt.Errorf("PROXY header of %d bytes: want at most %d", n, MaxHeader)
+		}
+		if len(b) >= n {
+			return n, nil
+		}
+	case !Begins(b) && !strings.HasPrefix(text, string(b)) && !strings.HasPrefix(binary2, string(b)):
+		return 0, nil
 	}
-	return client, n, nil
+	return 0, ErrShort
 }

@@ -32,7 +32,6 @@ var whole = map[string]string{
 	second(0x21, 0x11, four+"\xea\x00\x18"+strings.Repeat("v", 24)):       "203.0.113.7", // as AWS has it
 	second(0x20, 0x00, ""):                                                "",            // health checks
 	second(0x20, 0x11, four):                                              "",
-	second(0x21, 0x00, "whatever"):                                        "",
 	second(0x21, 0x31, strings.Repeat("/", 216)):                          "",
 	second(0x21, 0x11, four+strings.Repeat("\x04\x00\x0d padding ", 200)): "203.0.113.7",
 }
@@ -66,7 +65,7 @@ func TestBrokenHeaders(t *testing.T) {
 		"PROXY TCP4 2001:db8::7 2001:db8::1 51234 443\r\n", "PROXY TCP6 203.0.113.7 10.0.0.1 51234 443\r\n", "PROXY TCP6 fe80::1%eth0 fe80::2 1 2\r\n",
 		"PROXY TCP4 203.0.113.7 10.0.0.1 51234 443\n" + strings.Repeat("x", 100), "PROXY UNKNOWN " + strings.Repeat("x", 100),
 		second(0x11, 0x11, four), second(0x22, 0x11, four), second(0x21, 0x41, four), second(0x21, 0x13, four), second(0x21, 0x11, four[:11]),
-		second(0x21, 0x21, four), second(0x21, 0x11, strings.Repeat("x", MaxHeader)),
+		second(0x21, 0x21, four), second(0x21, 0x00, "whatever"), second(0x21, 0x11, strings.Repeat("x", MaxHeader)),
 	} {
 		if got, n, err := Parse([]byte(b)); err == nil || errors.Is(err, ErrShort) || n != 0 || got.IsValid() {
 			t.Errorf("%q: %v, %d bytes, %v", b, got, n, err)
