@@ -216,7 +216,7 @@ func TestBuildUsesVendorIfItCan(t *testing.T) {
 func TestBuildRunsTheGamesBundler(t *testing.T) {
 	c := project(t, tree{
 		"main.go": gameMain, "web/package.json": `{"scripts": {"build": "cp -r src/. www"}, "dependencies": {"pack": "1"}}`,
-		"web/src/index.html": "<script>fetch('boom.mp3')</script>", "web/boom.mp3": "", "web/index.html": "", "web/second.html": "",
+		"web/src/index.html": "<script>fetch('boom.mp3')</script>", "web/index.html": "",
 		"web/dist/index.html": "yesterday", "web/www/old.js": "", "web/.npmrc": "update-notifier=false",
 		"web/node_modules/pack/package.json": `{"dependencies": {"inner": "1"}}`, "web/node_modules/inner/LICENSE": "inner's license",
 	})
@@ -226,8 +226,7 @@ func TestBuildRunsTheGamesBundler(t *testing.T) {
 	}
 	printed := c.Log.(*bytes.Buffer).String() + output(t, "./"+r.File)
 	for _, want := range []string{`index.html=<meta name="limpet-version"`, "><script>fetch",
-		"has not written old.js in web/www", "web/second.html is not part",
-		`names web/boom.mp3, which "npm run build" has left out`, "inner's license"} {
+		"has not written old.js in web/www", "inner's license"} {
 		if !strings.Contains(printed, want) {
 			t.Errorf("no %q in\n%.3000s", want, printed)
 		}

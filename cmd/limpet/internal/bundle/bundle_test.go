@@ -134,29 +134,6 @@ func TestDevelopmentHasTheSameFilesAndCode(t *testing.T) {
 	}
 }
 
-func TestFilesAreCheckedWhereverTheyAreNamed(t *testing.T) {
-	warns(t, built(t, tree{
-		"index.html": `<img srcset="a.png, b.png 2x,c.png 3x, data:image/png;base64,AA== 4x"><p style="background: url(d.png)">` + "\n" +
-			`<style>@import "e.css"; /* url(comment.png) */ p { background: url(a.png), url(f.png) }</style>` + "\n" +
-			`<object data=g.svg></object><svg><use href="h.svg#crab"/><use href="#own"/></svg><script src=main.js></script>`,
-		"main.js": "x.open('GET', 'i.json'); navigator.serviceWorker.register('j.js'); loadImage('k.png'); loadSprite('crab', 'l.png')\n" +
-			"new Howl({ src: ['m.mp3'] }); loadImage('a.png'); download('screenshot.png')",
-		"models/a.gltf": `{"buffers": [{"uri": "n.bin"}, {"uri": "a.bin"}], "name": "crab.001"}`, "models/a.bin": "", "a.png": "",
-	}), `"b.png"`, `"c.png"`, `"d.png"`, `index.html:2: "e.css"`, `"f.png"`, `"g.svg"`, `"h.svg#crab"`, `"i.json"`, `"j.js"`, `"k.png"`,
-		`"l.png"`, `"m.mp3"`, `"n.bin"`)
-}
-
-func TestAddressesThatWorkOnlyInDevelopmentAreNamed(t *testing.T) {
-	warns(t, built(t, tree{
-		"index.html": "<script src=http://cdn.example/a.js></script><img src=http://cdn.example/a.png><img src=http://localhost:3000/b.png>\n" +
-			"<a href=http://example.com/></a><script type=module src=main.ts></script>",
-		"main.ts": "import './aware'\nconst url = 'ws://localhost:8080/'; connect(url); connect('ws://play.example'); fetch('http://api.example/top')\n" +
-			"f('http://www.w3.org/2000/svg', 'wss://play.example', new URL(a, 'http://localhost')) // 'ws://play'",
-		"aware.ts": "connect(import.meta.env.DEV ? 'ws://127.0.0.1:8080' : '/')",
-	}), `"http://cdn.example/a.js" is not encrypted`, `"http://localhost:3000/b.png" works only`, `main.ts:2: "ws://localhost:8080/" works only`,
-		`"ws://play.example" is not encrypted`, `"http://api.example/top" is not encrypted`)
-}
-
 func TestSyntaxErrorsOutsideBundlesAreNamed(t *testing.T) {
 	warns(t, built(t, tree{
 		"index.html": "<script src=old.js></script><script src=sloppy.js></script>\n<script>\nf(</script><script type=text/glsl>void f(</script>",
@@ -166,25 +143,15 @@ func TestSyntaxErrorsOutsideBundlesAreNamed(t *testing.T) {
 
 func TestWhatWouldFailInABrowserIsNamed(t *testing.T) {
 	warns(t, built(t, tree{
-		"index.html": "<script type=module src=main.ts></script><script type=module src=plain.js></script><script src=old.js></script>\n" +
-			`<img src=gone.png><link rel=icon href=/Icon.svg><a href=Help.html></a><a href=/room/crabs></a><img src="art\a.png"><img src=art/A.png>`,
-		"main.ts": "import './a.css'; import * as lib from './lib'; import './plain.js'; lib.gone(); new Worker('none.js'); fetch(`Art/${n}.png`)\n" +
-			"f(import.meta.env.VITE_KEY, process.env.HOST, 'caf\u00e9.mp3'); load.image('k', 'absent.png'); new Audio('a.png')\n" +
-			"// fetch('comment.png')\nf('frame1.png', cdn + '/far.png', `art/${n}.png`); load.image('k', 'A.png'); f('crab.png'); fetch('/scores')",
-		"lib.ts": "export const a = 1", "plain.js": "import '/api/config.js'", "old.js": "import('pack')",
-		"a.css": "@tailwind base; p { background: url(/nowhere.png) }", "map.json": `{"image": "art/TILES.png"}`,
-		"public/crab.png": "", "postcss.config.js": "", "vite.config.ts": "export default { define: {} }",
-		"icon.svg": "", "help.html": "", "cafe\u0301.mp3": "", "art/a.png": "", "art/A.png": "", "art/tiles.png": "",
-	}), `index.html:2: "gone.png" is not part`, "named icon.svg", "named help.html", "named art/, and", "named art/tiles.png", "Unicode normalization",
-		`main.ts:1: "none.js" is not part`, `"absent.png" is not part`, `main.ts:2: "a.png" is not part`, `"/api/config.js" is not part`,
-		`"pack" cannot be imported`, `Import "gone" will always be undefined`, "import.meta.env.VITE_KEY is not defined", "process.env.HOST is not defined",
-		`main.ts: "@tailwind base" needs`, `a.css: "@tailwind base" needs`, `"/nowhere.png" does not exist`, "their own copy of plain.js",
-		"only Vite serves public/crab.png", "postcss.config.js has settings", "vite.config.ts has settings")
+		"index.html": "<script type=module src=main.ts></script><script type=module src=plain.js></script>\n" +
+			`<img src=gone.png><link rel=icon href=/Icon.svg><a href=/room/crabs></a><img src="art\a.png"><img src=https://cdn.example/a.png>`,
+		"main.ts": "import './a.css'; import * as lib from './lib'; import './plain.js'; lib.gone(); f(import.meta.env.VITE_KEY, process.env.HOST)",
+		"lib.ts":  "export const a = 1", "plain.js": "import '/api/config.js'",
+		"a.css": "@tailwind base; p { background: url(/nowhere.png) }", "icon.svg": "", "art/a.png": "",
+	}), `index.html:2: "gone.png" is not part`, `"/Icon.svg" is not part`, `Import "gone" will always be undefined`,
+		"import.meta.env.VITE_KEY is not defined", "process.env.HOST is not defined",
+		`main.ts: "@tailwind base" needs`, `a.css: "@tailwind base" needs`, `"/nowhere.png" does not exist`, "their own copy of plain.js")
 
-	write(t, tree{
-		"index.html": `<script type=module src=/game/a.js></script><script type=module src=b.js></script><link rel=stylesheet href=a.css>`,
-		"b.js":       "import './c.js'; import('./D.js'); import '/client/limpet.js'", "c.js": "import 'three'", "d.js": "",
-		"a.css": "p { background: url(none.png), url(data:,a) }",
-	})
-	warns(t, build(t, Project{Bundler: None}), `"/game/a.js" is not part`, `c.js: "three" cannot be imported`, "named d.js", `"none.png" is not part`)
+	write(t, tree{"index.html": `<script type=module src=/game/a.js></script><script type=module src=/client/limpet.js></script>`})
+	warns(t, build(t, Project{Bundler: None}), `"/game/a.js" is not part`)
 }

@@ -31,7 +31,6 @@ type compiled struct {
 	assets   map[string][]byte
 	read     []string
 	warnings []string
-	lazy     bool // it has a dynamic import
 }
 
 // assets are the extensions of files that are imported as URLs.
@@ -98,6 +97,9 @@ func (b *builder) compile(name string, inline []byte) (*compiled, error) {
 	}
 	return c, nil
 }
+
+// tailwindRule matches the rules that browsers ignore unless Tailwind has replaced them.
+var tailwindRule = regexp.MustCompile(`@(tailwind|apply)\s+[\w-]+`)
 
 // failures are the IDs of esbuild's warnings about code that will fail.
 var failures = strings.Fields("assign-to-constant call-import-namespace commonjs-variable-in-esm different-path-case empty-glob import-is-undefined")
@@ -202,11 +204,6 @@ var clientImport = regexp.MustCompile(`(^|/)client/[\w-]+\.js$`)
 
 // resolveInScript resolves what browsers can import but esbuild cannot: the client, and absolute paths.
 func (c *compiled) resolveInScript(a api.OnResolveArgs) api.OnResolveResult {
-	if a.Kind == api.ResolveJSDynamicImport {
-		c.mu.Lock()
-		c.lazy = true
-		c.mu.Unlock()
-	}
 	client := "client/" + path.Base(a.Path)
 	name, local := localName(".", a.Path)
 	absolute := local && strings.HasPrefix(a.Path, "/") && a.Kind != api.ResolveEntryPoint

@@ -66,7 +66,7 @@ func TestURLsStayRelativeToTheirSourceFile(t *testing.T) {
 		"index.html": "", "src/main.#.js": urls + "\n./w.#.js", "src/w.#.js": "work()", "src/beside.png": "",
 		"my lib/m.wasm": "m", "my lib/art/1.png": "", "node_modules/pack/p.wasm": "p",
 	})
-	warns(t, p, "b.bin, which is hidden", `"b.bin" names my web/.hidden/b.bin`, `"./beside.png" is not part`)
+	warns(t, p, "b.bin, which is hidden")
 	inDevelopment(t, "src/main.ts", urls+"\n./w.#.js")
 }
 

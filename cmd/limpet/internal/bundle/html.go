@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -47,13 +46,6 @@ func (p piece) isScript(kind string) bool {
 	return p.is("script") && strings.EqualFold(p.attr("type"), kind)
 }
 
-// document is what a tag's treatment depends on in the rest of its file.
-type document struct {
-	name    string
-	base    string // directory of relative URLs
-	modules int    // scripts that are modules or may import some, and import maps
-}
-
 // baseOf returns the directory against which an HTML file's URLs are resolved.
 func baseOf(name string, pieces []piece) string {
 	for _, p := range pieces {
@@ -66,16 +58,11 @@ func baseOf(name string, pieces []piece) string {
 	return path.Dir(name)
 }
 
-// html returns an HTML file with its scripts and style sheets replaced by bundles. All other text is unchanged.
+// html returns an HTML file in which bundles replace the scripts that need one. All other text is unchanged.
 func (b *builder) html(name string, text []byte) (out []byte, err error) {
 	pieces := tokenize(text)
-	doc := document{name: name, base: baseOf(name, pieces)}
-	for i, p := range pieces {
-		if b.loadsModules(doc.base, pieces[max(0, i-1)], p) {
-			doc.modules++
-		}
-	}
-	from := path.Join(doc.base, path.Base(name))
+	base := baseOf(name, pieces)
+	from := path.Join(base, path.Base(name))
 	for i, p := range pieces {
 		switch {
 		case p.Type == html.TextToken && i > 0 && pieces[i-1].isScript("module") && b.needsBundler(b.inspect(from, p.raw)):
@@ -85,7 +72,7 @@ func (b *builder) html(name string, text []byte) (out []byte, err error) {
 		case p.Type == html.TextToken && i > 0 && pieces[i-1].is("style"):
 			p.raw, err = b.link(from, p.raw, stylePaths)
 		default:
-			p.raw, err = b.tag(doc, p)
+			p.raw, err = b.tag(name, base, p)
 		}
 		if err != nil {
 			return nil, err
@@ -114,7 +101,7 @@ func (b *builder) warnOfCopies(page string) {
 	if i < 0 { // a page in an npm package
 		return
 	}
-	for _, name := range b.withImportedLater(b.src.maps[i]) {
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(b.src.maps[i].modules))) {
 		read := b.inline[name]
 		if m := b.modules[name]; m != nil {
 			read = m.read
@@ -137,33 +124,12 @@ func (b *builder) warnOfCopies(page string) {
 	}
 }
 
-var (
-	computedImport = regexp.MustCompile(`\bimport\([^"']`)
-	startsWorker   = regexp.MustCompile(`\b(Worker|URL|addModule|register)\(\s*$`)
-)
-
-// withImportedLater returns a page's modules, and those that its bundles may import by a computed name, sorted.
-func (b *builder) withImportedLater(page importMap) []string {
-	all := slices.Clone(page.modules)
-	for _, from := range page.modules {
-		if m := b.modules[from]; m != nil && bytes.Contains(m.js, []byte("import(")) && computedImport.Match(m.js) {
-			for start, end := range quotedPaths(m.js) {
-				to := b.resolve(from, string(m.js[start:end]))
-				if (isJavaScript(to) || b.src.isModule(to)) && packageDir(to) == "" && !startsWorker.Match(m.js[max(0, start-16):start-1]) {
-					all = append(all, to)
-				}
-			}
-		}
-	}
-	return slices.Compact(slices.Sorted(slices.Values(all)))
-}
-
-// tag ships the files that a tag refers to, and returns its new text.
-func (b *builder) tag(doc document, p piece) ([]byte, error) {
+// tag ships the files that a tag of a page refers to, relative to directory base, and returns its new text.
+func (b *builder) tag(page, base string, p piece) ([]byte, error) {
 	styles := p.is("link") && slices.Contains(strings.Fields(strings.ToLower(p.attr("rel"))), "stylesheet")
 	text := p.raw
 	for i, a := range p.Attr {
-		name, ok := localName(doc.base, a.Val)
+		name, ok := localName(base, a.Val)
 		if !ok || a.Key != "src" && a.Key != "href" {
 			continue
 		}
@@ -172,7 +138,7 @@ func (b *builder) tag(doc document, p piece) ([]byte, error) {
 		switch loads := styles || p.is("script"); {
 		case !b.isServed(name) || strings.HasSuffix(name, "/"):
 			if loads && isTypeScript(name) { // the game's own handler may serve any other file
-				err = fmt.Errorf("%s:%d: %s does not exist", b.src.shown(doc.name), p.line, b.src.shown(name))
+				err = fmt.Errorf("%s:%d: %s does not exist", b.src.shown(page), p.line, b.src.shown(name))
 			}
 		case b.src.isModule(name):
 			if loads || p.is("link") {
@@ -184,10 +150,6 @@ func (b *builder) tag(doc document, p piece) ([]byte, error) {
 			}
 		case isJavaScript(name) && (p.isScript("module") || p.is("link")) && b.fileNeedsBundler(name):
 			hashed, err = b.module(name)
-		case p.isScript("module") && isJavaScript(name):
-			hashed, err = b.plainModule(name, doc.modules == 1)
-		case styles && hasExt(name, ".css"), p.is("script") && isJavaScript(name):
-			hashed, err = b.hashedCopy(name)
 		default:
 			err = b.ship(name)
 		}

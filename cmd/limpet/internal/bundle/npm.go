@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"os/exec"
 	"path"
@@ -94,16 +93,6 @@ func (p Project) runScript(ctx context.Context) (*Page, error) {
 	if old := after.leftOver(out, written); len(old) > 0 && m.Limpet.Output == "" {
 		src.warn(`"%s run build" has not written %s in %s. They are part of the page: delete them if they are stale, `+
 			`or accept them with "limpet": {"output": %q} in package.json`, p.manager(), Some(old), src.dir, out)
-	}
-	page.sources = nil
-	for _, name := range slices.Sorted(maps.Keys(after)) {
-		if isBelow(name, out) || isBelow(name, "dist") || isBelow(name, "build") {
-			continue
-		}
-		page.sources = append(page.sources, name)
-		if _, ok := page.Files[name]; !ok && isHTML(name) && path.Dir(name) == "." && name != "index.html" && after["index.html"] != nil {
-			src.warn(`%s is not part of the page: "%s run build" has not written it to %s`, filepath.Join(p.Dir, name), p.manager(), src.dir)
-		}
 	}
 	if !p.Development && len(m.Dependencies) > 0 && usesPlugAndPlay(p.Dir) {
 		src.warn("the licenses of the page's packages are not included, because Yarn keeps them in archives: set nodeLinker: node-modules in .yarnrc.yml")

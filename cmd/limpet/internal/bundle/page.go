@@ -33,8 +33,7 @@ type Page struct {
 	// Warnings describe what will probably not work in a browser.
 	Warnings []string
 
-	sources []string // the project's files that it is made of
-	time    time.Time
+	time time.Time
 }
 
 // Open implements fs.FS, for files only.
@@ -59,7 +58,7 @@ func (s *source) copy() (*Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Page{Files: map[string][]byte{}, Dir: s.dir, sources: names, time: time.Now()}
+	p := &Page{Files: map[string][]byte{}, Dir: s.dir, time: time.Now()}
 	for _, name := range names {
 		if p.Files[name], err = s.read(name); err != nil {
 			return nil, err
@@ -68,8 +67,8 @@ func (s *source) copy() (*Page, error) {
 	return p, nil
 }
 
-// bundle is the built-in bundler. The scripts and style sheets of HTML files are bundled and get hashed names. Other
-// public files keep their paths, because code may compute those.
+// bundle is the built-in bundler. Bundles get hashed names. Other public files keep their paths, because code may
+// compute those.
 func (s *source) bundle() (*Page, error) {
 	var leftOut []string
 	names, err := s.list(".", func(name string) bool {
@@ -83,11 +82,10 @@ func (s *source) bundle() (*Page, error) {
 		return nil, err
 	}
 	s.maps = s.importMaps(names)
-	s.warnOfSettings()
 	b := &builder{
 		src: s, files: map[string][]byte{}, public: map[string]bool{}, bases: []string{"."},
 		inlined: map[string]bool{}, modules: map[string]*module{}, packages: map[string]bool{}, scripts: map[string]script{},
-		inline: map[string][]string{}, native: map[string]bool{}, mentioned: s.mentions(),
+		inline: map[string][]string{}, native: map[string]bool{},
 	}
 	for _, name := range names {
 		b.public[name] = true
@@ -115,7 +113,6 @@ func (s *source) bundle() (*Page, error) {
 	for name, m := range b.modules {
 		p.Bundles[name] = m.hashed
 	}
-	p.sources = slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(names, maps.Keys(b.inlined)))))
 	return p, nil
 }
 
@@ -133,17 +130,16 @@ func (b *builder) shipUnnamed(name string) error {
 
 // builder holds the state of one build. Names are slash-separated paths in the web directory.
 type builder struct {
-	src       *source
-	files     map[string][]byte
-	public    map[string]bool
-	bases     []string            // directories with HTML files, against which scripts resolve URLs
-	inlined   map[string]bool     // scripts that are part of a bundle
-	scripts   map[string]script   // JavaScript files that have been inspected
-	native    map[string]bool     // those that need no bundler, with all their imports
-	modules   map[string]*module  // by source file
-	inline    map[string][]string // by HTML file, the files in the bundles of its script elements
-	packages  map[string]bool
-	mentioned map[string]bool // see source.mentions
+	src      *source
+	files    map[string][]byte
+	public   map[string]bool
+	bases    []string            // directories with HTML files, against which scripts resolve URLs
+	inlined  map[string]bool     // scripts that are part of a bundle
+	scripts  map[string]script   // JavaScript files that have been inspected
+	native   map[string]bool     // those that need no bundler, with all their imports
+	modules  map[string]*module  // by source file
+	inline   map[string][]string // by HTML file, the files in the bundles of its script elements
+	packages map[string]bool
 }
 
 // module is a script that a browser loads as a bundle.

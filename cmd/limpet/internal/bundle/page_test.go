@@ -112,15 +112,14 @@ func TestBuildBundlesWhatPagesLoad(t *testing.T) {
 		"old.js.map": "SECRET", "old.test.js": "SECRET", "old.js~": "SECRET", "embed.go": "SECRET", "tls.key": "SECRET", "dist/index.html": "SECRET",
 	})
 	holds(t, p, tree{
-		"index.html": "\uFEFF<!DOCTYPE html>\r\n" + `href="css/site.#.css?v=1"` + "\n" + `src="./main.#.js"` + "\n" + `src="/old.#.js" defer` + "\n" +
+		"index.html": "\uFEFF<!DOCTYPE html>\r\n" + `href='css/site.css?v=1'` + "\n" + `src="./main.#.js"` + "\n" + `src="/old.js" defer` + "\n" +
 			`<p>Edit "main.ts" &amp; save<img src="a.png">`,
 		"lobby/index.html": `src="../app.#.js"` + "\nimport '/app.#.js'",
 		"main.#.js":        "limpet.v1\npacked\n/assets/ship%20%C3%A9.#.png\nurl(/assets/a.#.png)\n\"plain\"\nHero=class\n\"production\"",
 		"app.#.js":         `"b",null,"hello"`,
-		"old.#.js":         "var longName=1",
-		"old.js":           "var longName=1", "look.css": "/assets/a.#.png", "css/site.css": "body{margin:0px}", "css/base.css": "body{margin:0px}",
-		"css/site.#.css": "body{margin:0px}\n/assets/ship%20%C3%A9.#.png#x\ndata:,x\nhttps://cdn.example/b.png",
-		"ship é.png":     "ship", "assets/ship é.#.png": "ship", "a.png": "a", "assets/a.#.png": "a", "don't go.mp3": "sound",
+		"old.js":           "var longName=1", "look.css": "/assets/a.#.png", "css/base.css": "body{margin:0px}",
+		"css/site.css": "body{margin:0px}\n/assets/ship%20%C3%A9.#.png#x\ndata:,x\nhttps://cdn.example/b.png",
+		"ship é.png":   "ship", "assets/ship é.#.png": "ship", "a.png": "a", "assets/a.#.png": "a", "don't go.mp3": "sound",
 		"levels/1.json": "{}", "game.config.js": "lives=3", "sky.env": "", ".well-known/security.txt": "contact",
 	})
 	if len(p.Packages) != 1 || filepath.Base(p.Packages[0]) != "pack" || len(p.Warnings) > 0 {
@@ -147,16 +146,12 @@ func TestWorkersAreCompiledAndChangeTheirParentsName(t *testing.T) {
 	}
 }
 
-func TestPlainModulesAreBundledOnlyIfThatIsSafe(t *testing.T) {
+func TestWhatBrowsersCanRunIsCopied(t *testing.T) {
 	const script = `<script type="module" src="main.js"></script>`
 	holds(t, built(t, tree{
 		"index.html": script, "lib.js": "export const a = 'lib'",
-		"main.js": "import { connect } from '/client/limpet.js'; import { a } from '/lib.js'; import '/api/config.js'; connect(a)",
-	}), tree{"index.html": "main.#.js", "main.#.js": "limpet.v1\n\"lib\"\nimport\"/api/config.js\""})
-
-	for _, main := range []string{"import('./lib.js')", "import(globalThis.name)", "fetch(new URL('a', import.meta.url))", "class A { f() { return A } }; f(A)"} {
-		holds(t, built(t, tree{"index.html": script, "main.js": main, "lib.js": "a = 1"}), tree{"index.html": script, "main.js": "(", "lib.js": "a=1"})
-	}
+		"main.js": "import '/client/version.js'; import { a } from '/lib.js'; import '/api/config.js'; f(a)",
+	}), tree{"index.html": script, "main.js": `"/lib.js"`, "lib.js": `"lib"`, "client/version.js": "VERSION"})
 
 	holds(t, built(t, tree{
 		"index.html": `<script type="importmap">{"imports": {"three": "./node_modules/three/build/three.js", "addons/": "./node_modules/three/addons/"}}</script>` + script,
@@ -169,51 +164,21 @@ func TestPlainModulesAreBundledOnlyIfThatIsSafe(t *testing.T) {
 		"node_modules/three/build/three.js": "core.js", "node_modules/three/build/core.js": "core()", "node_modules/three/addons/a.js": "a()",
 	})
 
-	for name, files := range map[string]tree{
-		"a classic script imports a module":     {"index.html": script + "<script src=ui.js></script>", "ui.js": "import(name)"},
-		"an inline script does":                 {"index.html": script + "<script>import(name)</script>"},
-		"a service worker caches the script":    {"sw.js": "cache.addAll(['./', './main.js'])"},
-		"an imported module awaits":             {"lib.js": "await ready"},
-		"a module tests for Node":               {"lib.js": "f(typeof require)"},
-		"a module imports a style sheet object": {"lib.js": "import s from './a.css' with {type: 'css'}; f(s)", "a.css": "p { color: red }"},
-		"a module evaluates text":               {"lib.js": "eval('a')"},
-		"a library looks for CommonJS":          {"lib.js": "if (typeof module === 'object') module.exports = 1; else self.Lib = 1"},
-	} {
-		all := tree{"index.html": script, "main.js": "import './lib.js'; await start()", "lib.js": "async function f() { await g() }"}
-		if len(built(t, all).Bundles) != 1 {
-			t.Fatal("the page is never bundled")
-		}
-		if maps.Copy(all, files); len(built(t, all).Bundles) > 0 {
-			t.Errorf("the page is bundled although %s", name)
-		}
-	}
-
 	// A bundled file stays if something else loads it, and a file with a checksum does not change.
 	holds(t, built(t, tree{
-		"index.html": script + `<script src="lib.js" integrity="sha256-x"></script>`, "lib.js": "a  =  1",
-		"main.js": "import './rules.js'; new Worker('worker.js')", "worker.js": "import './rules.js'", "rules.js": "rules()",
+		"index.html": `<script type=module src=main.ts></script><script src="lib.js" integrity="sha256-x"></script>`, "lib.js": "a  =  1",
+		"main.ts": "import './rules.js'; new Worker('worker.js')", "worker.js": "import './rules.js'", "rules.js": "rules()",
 	}), tree{"index.html": `src="lib.js"`, "lib.js": "a  =  1", "main.#.js": "rules()", "worker.js": "rules.js", "rules.js": "rules()"})
 }
 
-func TestFilesThatScriptsLookForKeepTheirNames(t *testing.T) {
-	const page = "<link rel=stylesheet href=day.css><script src=engine.js></script><script src=loader.js></script>"
-	holds(t, built(t, tree{
-		"index.html": page + "<script type=module src=main.ts></script>", "day.css": "p { color: red }",
-		"main.ts":   `link.href.replace('day.css', name); find('script[src*="engine.js"]')`,
-		"engine.js": "engine()", "loader.js": "f(document.currentScript.src)",
-	}), tree{"index.html": page, "main.#.js": "day.css", "day.css": "red", "engine.js": "engine", "loader.js": "currentScript"})
-}
-
-func TestModulesThatAreImportedLaterAndShareAFileAreNamed(t *testing.T) {
+func TestModulesThatShareAFileWithABundleAreNamed(t *testing.T) {
 	files := tree{
 		"index.html": "<script type=module src=main.ts></script>", "state.js": "export const s = {}",
-		"main.ts":  "import { s } from './state.js'; f(s); new Worker('./level.js'); import(name)",
+		"main.ts":  "import { s } from './state.js'; f(s); new Worker('./level.js')",
 		"level.js": "import './state.js'",
 	}
 	warns(t, built(t, files))
 	files["index.html"] += "<script>import('./level.js')</script>"
-	warns(t, built(t, files), "level.js and main.ts each have their own copy of state.js")
-	files["index.html"], files["main.ts"] = "<script type=module src=main.ts></script>", files["main.ts"]+"; name = './level.js'"
 	warns(t, built(t, files), "level.js and main.ts each have their own copy of state.js")
 }
 
@@ -222,8 +187,8 @@ func TestDataIsShippedOrNamed(t *testing.T) {
 		"index.html": "<script src=old.js></script>", "old.js": "f('caf\xe9')",
 		"list.json": `["gold.key", "video.ts"]`, "gold.key": "SECRET", "video.ts": "G@\x00\x10",
 	})
-	holds(t, p, tree{"index.html": "", "old.js": "", "old.#.js": "", "list.json": "", "video.ts": "G@"})
-	warns(t, p, "old.js is not UTF-8", "gold.key, which is left out")
+	holds(t, p, tree{"index.html": "", "old.js": "", "list.json": "", "video.ts": "G@"})
+	warns(t, p, "old.js is not UTF-8")
 	if !slices.Equal(p.LeftOut, []string{"gold.key"}) {
 		t.Errorf("left out: %q", p.LeftOut)
 	}
@@ -253,10 +218,10 @@ func TestErrorsAndWarningsNameTheirPlace(t *testing.T) {
 	}
 	p := built(t, tree{
 		"index.html": "<script src=main.ts></script>\n<script src=/api/a.js></script><link rel=stylesheet href=a.css>",
-		"main.ts":    "new Audio('boom.mp3'); fetch('door.key')", "door.key": "", "Boom.mp3": "", "a.css": "p { background: url(none.png) }", "unused.js": "not JavaScript",
+		"main.ts":    "", "a.css": "p { background: url(none.png) }", "unused.js": "not JavaScript",
 	})
 	warnings := strings.Join(p.Warnings, "\n")
-	for _, want := range []string{"door.key, which is left out", `index.html:2: "/api/a.js" is not part`, "named Boom.mp3, and case matters", `a.css: "none.png" does not exist`} {
+	for _, want := range []string{`index.html:2: "/api/a.js" is not part`, `a.css: "none.png" does not exist`} {
 		if !strings.Contains(warnings, want) {
 			t.Errorf("no %s in\n%s", want, warnings)
 		}

@@ -197,20 +197,3 @@ func packageDir(file string) string {
 	}
 	return ""
 }
-
-var viteSetting = regexp.MustCompile(`(?m)^[^/\n]*\b(plugins|define|alias)["']?\s*:`)
-
-// warnOfSettings warns of other bundlers' settings that change a page, and that the built-in one ignores.
-func (s *source) warnOfSettings() {
-	entries, _ := fs.ReadDir(s.root.FS(), ".") // it has just been listed
-	for _, e := range entries {
-		ignored := strings.HasPrefix(e.Name(), "postcss.config.")
-		if strings.HasPrefix(e.Name(), "vite.config.") {
-			config, _ := s.root.ReadFile(e.Name()) // without it, there is nothing to ignore
-			ignored = viteSetting.Match(config)
-		}
-		if ignored {
-			s.warn("%s has settings that Limpet's bundler ignores: to use them, %s", s.shown(e.Name()), useOwnBundler)
-		}
-	}
-}

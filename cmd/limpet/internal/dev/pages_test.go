@@ -56,13 +56,13 @@ func TestPagesFollowTheirSources(t *testing.T) {
 			t.Errorf("a page that does not build: %s", got)
 		}
 	}
-	g.write("main.ts", "second(); fetch('gone.png')")
-	for path, want := range map[string]string{script("/"): "second()", first: "first()"} {
+	g.write("main.ts", "second(process.env.HOST)")
+	for path, want := range map[string]string{script("/"): "second(", first: "first()"} {
 		if got := open(c, path).Body.String(); !strings.Contains(got, want) {
 			t.Errorf("%q lacks %s: %s", path, want, got)
 		}
 	}
-	if s := out.String(); strings.Count(s, "let a <b>") != 1 || !strings.Contains(s, `"gone.png" is not part`) {
+	if s := out.String(); strings.Count(s, "let a <b>") != 1 || !strings.Contains(s, "process.env.HOST is not defined") {
 		t.Errorf("the terminal says %q", s)
 	}
 	g.write("404.html", "lost")
