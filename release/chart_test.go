@@ -214,7 +214,7 @@ func TestDownloadsAndUploadsPassTheProxy(t *testing.T) {
 
 func TestHostsGetTheBucketAndItsKey(t *testing.T) {
 	const secret = `{clusterKey: a, opsTokens: b, redisURL: c, playersPEM: d`
-	values := valuesOf(t, "image: game:1\nbackup: {to: \"s3://games/one\"}\nsecret: "+secret+"}")
+	values := valuesOf(t, "image: game:1\ngateways: {trustedProxies: \"\"}\nbackup: {to: \"s3://games/one\"}\nsecret: "+secret+"}")
 	if _, err := render(load(t), values); err == nil || !strings.Contains(err.Error(), "secret.backupKey") {
 		t.Errorf("without a key: %v", err)
 	}

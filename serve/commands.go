@@ -2,8 +2,6 @@ package serve
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -14,7 +12,6 @@ import (
 	"github.com/limpet-games/limpet/internal/gatewayd"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/ops/signin"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/internal/sys/installation"
 	"github.com/limpet-games/limpet/internal/sys/version"
 )
@@ -84,19 +81,6 @@ func (a *app) useLocalStore(args []string) {
 	if local, err := cli.Served(a.name, ""); err == nil && local.Store != "" {
 		_ = os.Setenv(flags.EnvName("data"), local.Store) // fails only for invalid names
 	}
-}
-
-// find returns the data directory that serve uses or has used.
-func (a *app) find(data string) (datadir.Found, error) {
-	found, err := datadir.Find(a.name, data)
-	switch {
-	case err != nil || found.Dir != "":
-	case data != "":
-		err = fmt.Errorf("%s is not a data directory of limpet serve", data)
-	default:
-		err = errors.New("found no data directory of limpet serve: run this as the same user, or set --data")
-	}
-	return found, err
 }
 
 func storeInEnvironment() bool { return variable("data") != "" || variable("redis") != "" }

@@ -42,7 +42,8 @@ func runBackup(ctx context.Context, args []string, std Streams) int {
 	defer stop()
 	found, err := findServer(std.program, data)
 	isServe := err == nil && !found.State.Joined
-	asksHosts := cluster.redis != "" && !(isServe && f.FromEnv("redis")) // serve has the same variable
+	isOfServe := isServe && f.FromEnv("redis") // it has the same variable
+	asksHosts := cluster.redis != "" && !isOfServe
 	switch {
 	case exports && backup.HasStore(data) && data != "":
 		return exportStatus(std, export(ctx, f.Args()[0], offsite.ExportConfig{Store: data}, std))
