@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -168,6 +169,10 @@ func (l *storeLoss) sync(ctx context.Context, accept bool) (lost bool, err error
 	l.mu.Unlock()
 	if !lost || stored.Store == id && !accept {
 		return lost, nil
+	}
+	// The store may be yet another by now, whose record a restore has settled. The next heartbeat tells.
+	if beat, err := l.cfg.Store.Beat(ctx, "loss", 0); err != nil || storeloss.ID(beat.Mark) != id {
+		return true, cmp.Or(err, snapshot.ErrTableChanged)
 	}
 	record.Settled = accept
 	if err := l.save(ctx, revision, record); err != nil {
