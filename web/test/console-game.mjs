@@ -108,7 +108,7 @@ export async function runsTheGame(page, player, { at, token, operate }) {
   assert.doesNotMatch(await page.innerText('#find-note'), /\\u/);
 
   await click('Changes', 'nav');
-  await Promise.all([shows('#running', 'A reload is in progress'), operate('reload', 'v2', '--canary', '0', '--watch-for', '5s')]);
+  await Promise.all([shows('#running', 'A rollout is in progress'), operate('rollout', 'v2', '--canary', '0', '--watch-for', '5s')]);
   await shows('#running button', 'Roll back to v1');
   assert.deepEqual(errors, []);
 }

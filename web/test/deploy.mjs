@@ -66,14 +66,14 @@ try {
   };
   await page.goto(url);
   await seated(0, 'v1');
-  await operate('v2', 'reload', '--canary', '0');
+  await operate('v2', 'rollout', '--canary', '0');
   await seated(1, 'v2');
-  await operate('v2', 'reload', '--undo');
+  await operate('v2', 'rollout', '--undo');
   await seated(2, 'v1');
   const { seats } = loads[0];
   assert.deepEqual(loads, [{ seats, errors: [4507] }, { seats, errors: [] }, { seats, errors: [] }]);
   if (template === 'world') {
-    await operate('v2', 'reload', '--canary', '0', '--watch-for', '1ms');
+    await operate('v2', 'rollout', '--canary', '0', '--watch-for', '1ms');
     const player = await (await browser.newContext()).newPage();
     await Promise.all([page.close(), player.goto(url)]);
     const [, token] = /^destroy (\S+)/m.exec(readFileSync(join(work, 'data/secrets/ops-tokens'), 'utf8'));
