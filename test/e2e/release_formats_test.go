@@ -91,9 +91,17 @@ func TestReleaseGetsNothingThatItWouldCutShort(t *testing.T) {
 	if !runs(old, "stays") {
 		t.Error("a room has moved for a message that its build sends itself")
 	}
+	// The rest waits until its room runs on the later build.
 	do("asker", "give", "b")
-	wantLog("asker", "reply {1 2} <nil>")
 	do("a", "give", "target")
+	must(cluster.Sleep(ctx, 2*time.Second))
+	for _, name := range []string{"asker", "target", "looked-up", "joined"} {
+		for !runs(next, name) { // the release may be moving it too
+			_ = next.Admin(ctx, "/v1/move", map[string]string{"room": "oyster/" + name, "to": next.Name}, new(any))
+			must(cluster.Sleep(ctx, 50*time.Millisecond))
+		}
+	}
+	wantLog("asker", "reply {1 2} <nil>")
 	wantLog("target", "got {1 2}")
 
 	player, err := client.Dial(ctx, client.Config{URLs: cl.URLs()})
@@ -105,7 +113,7 @@ func TestReleaseGetsNothingThatItWouldCutShort(t *testing.T) {
 	do("a", "transfer", "joined")
 	wantLog("joined", "joined {1 2}")
 
-	// In a rollback, no room can move to the later build. What is unchanged still arrives, and the rest fails whole.
+	// In a rollback, what is unchanged still arrives, and the rest fails whole.
 	must(next.Admin(ctx, "/v1/drain", map[string]any{"host": next.Name}, nil))
 	do("joined", "found", "new")
 	for !runs(old, "new") {

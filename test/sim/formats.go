@@ -94,7 +94,9 @@ func (w *changedFormats) voyage(id string) voyage {
 func (w *changedFormats) returned(room, id string, err error) {
 	w.s.count("shipments returned", 1)
 	w.s.notef("%s: %s has failed: %v", room, id, err)
-	isUnreadable := strings.Contains(err.Error(), "has no place for")
+	// If the lookup of a transfer's admission is unreadable, the sender learns only that the admission has failed.
+	isUnreadable := slices.ContainsFunc([]string{"has no place for", "rejected the join", "cannot check the player"},
+		func(why string) bool { return strings.Contains(err.Error(), why) })
 	if v := w.voyage(id); !isUnreadable && !v.from.Dead() && !w.s.realTime && w.s.accidents.noneSince(v.began) {
 		w.s.failf(room, "%s, which %s sent with %s, has failed: %v", id, v.from.node.name, v.from.buildName, err)
 	}
