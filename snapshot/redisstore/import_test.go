@@ -287,19 +287,18 @@ func TestImportLeavesOtherDataAlone(t *testing.T) {
 func TestInterruptedImportIsRepeated(t *testing.T) {
 	ctx, dir, s := wait.Context(t), sampleStore(t), dialed(t, shared.URL())
 	for name, tt := range map[string]struct {
-		verifying bool
-		fault     func(cancel func()) error
-		want      string
+		fault func(cancel func()) error
+		want  string
 	}{
-		"canceled":       {false, func(cancel func()) error { cancel(); return nil }, "canceled"},
-		"room lost":      {true, func(func()) error { return s.client.Del(ctx, s.roomKey("k/unsaved")).Err() }, "verification failed"},
-		"value changed":  {true, func(func()) error { return s.client.HSet(ctx, s.roomKey("k/small"), "pdata", "x").Err() }, "verification failed"},
-		"entry repeated": {true, func(func()) error { return s.client.RPush(ctx, s.roomKeys("k/journal")[1], "x").Err() }, "verification failed"},
-		"host started":   {false, func(func()) error { return s.client.Set(ctx, s.leaseKeys("n#1/1")[0], 1, time.Hour).Err() }, "hosts were started"},
+		"canceled":       {func(cancel func()) error { cancel(); return nil }, "canceled"},
+		"room lost":      {func(func()) error { return s.client.Del(ctx, s.roomKey("k/unsaved")).Err() }, "verification failed"},
+		"value changed":  {func(func()) error { return s.client.HSet(ctx, s.roomKey("k/small"), "pdata", "x").Err() }, "verification failed"},
+		"entry repeated": {func(func()) error { return s.client.RPush(ctx, s.roomKeys("k/journal")[1], "x").Err() }, "verification failed"},
+		"host started":   {func(func()) error { return s.client.Set(ctx, s.leaseKeys("n#1/1")[0], 1, time.Hour).Err() }, "hosts were started"},
 	} {
 		short, cancel := context.WithCancel(ctx)
 		_, err := importFrom(short, dir, shared.URL(), s.cfg, func(p storedump.Progress) {
-			if p.Verifying == tt.verifying {
+			if !p.Verifying {
 				noError(t, tt.fault(cancel))
 			}
 		})

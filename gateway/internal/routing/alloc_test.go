@@ -5,6 +5,7 @@
 package routing
 
 import (
+	"syscall"
 	"testing"
 
 	"github.com/limpet-games/limpet/wire"
@@ -12,7 +13,15 @@ import (
 )
 
 func TestPathDoesNotAllocate(t *testing.T) {
-	p := newPath(t, 8, true)
+	p := newPath(t, 8, false)
+	// The test reads for the clients. Their own goroutines could fall behind, and a queued frame does not return to its pool.
+	var sockets []int
+	for _, far := range p.far {
+		raw, err := far.(syscall.Conn).SyscallConn()
+		must(t, err)
+		must(t, raw.Control(func(fd uintptr) { sockets = append(sockets, int(fd)) }))
+	}
+	received := make([]byte, 64<<10)
 	out := p.output(256)
 	acks := peer.AppendAcksHead(nil, p.route.handle, 10)
 	for i := range p.clients {
@@ -23,7 +32,7 @@ func TestPathDoesNotAllocate(t *testing.T) {
 	for _, s := range p.route.live {
 		s.synced = new(clientState)
 	}
-	for name, f := range map[string]func(){
+	for name, send := range map[string]func(){
 		"a tick of 8 members": func() {
 			p.router.onOutput(p.link, out)
 			p.router.onAcks(p.link, acks)
@@ -34,6 +43,12 @@ func TestPathDoesNotAllocate(t *testing.T) {
 			p.route.host.batch.Flush()
 		},
 	} {
+		f := func() {
+			send()
+			for _, fd := range sockets {
+				_, _ = syscall.Read(fd, received) // it does not block
+			}
+		}
 		for range 500 {
 			f()
 		}

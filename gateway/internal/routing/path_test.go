@@ -33,6 +33,7 @@ const room = wire.RoomID("chat/r1")
 // path is a route with members on real sockets, and a link to a host that ignores what comes. The test calls the router's
 // handlers, and ends their batches.
 type path struct {
+	far     []net.Conn // the clients' ends
 	router  *Router
 	sockets *socket.Server
 	link    *link.Link
@@ -100,7 +101,7 @@ func newPath(t testing.TB, members int, clientsRead bool) *path {
 		far, _, err := (&websocket.Dialer{Subprotocols: []string{wire.Subprotocol}}).Dial("ws://"+addr, nil)
 		must(t, err)
 		t.Cleanup(func() { _ = far.Close() })
-		if clientsRead {
+		if p.far = append(p.far, far.NetConn()); clientsRead {
 			go func() { _, _ = io.Copy(io.Discard, far.NetConn()) }()
 		}
 		s := &session{conn: <-p.opened, route: r, member: wire.MemberID(i + 1), generation: 1}

@@ -15,7 +15,7 @@ import (
 func TestPointsAreInTheCode(t *testing.T) {
 	call := regexp.MustCompile(`fault\.Point\("([^"]*)"\)`)
 	found := map[string]int{}
-	for _, dir := range []string{"../../../rooms", "../../../snapshot", "../../../gateway"} {
+	for _, dir := range []string{"../../../rooms", "../../../snapshot", "../../../gateway", "../../gatewayd"} {
 		err := filepath.WalkDir(dir, func(path string, e os.DirEntry, err error) error {
 			if err != nil || e.IsDir() || !strings.HasSuffix(path, ".go") {
 				return err
