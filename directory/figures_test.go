@@ -14,7 +14,7 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// The figures of docs/design/benchmarks-features.md:
+// These tests measure the directory:
 //
 //	LIMPET_FIGURES=1 go test -tags e2e -v -count=1 -run '^TestFigure' ./directory
 //

@@ -1,6 +1,6 @@
 package directory
 
-// This file describes what the directory guarantees, and which tests check it. docs/design/directory.md has the design.
+// This file describes what the directory guarantees, and which tests check it. docs/design/architecture.md has the design.
 //
 // # Invariants
 //
@@ -76,6 +76,20 @@ package directory
 // While views differ, two hosts may act as a pool's owner, and each create a room. Both rooms fill before a third is
 // created. A crash or a migration loses a room's reservations. The extra seats of a request are hidden from matchmaking,
 // but anyone can take them by the room's name.
+//
+// A room list asks every host of the kind. One host combines the equal requests of all gateways, but each waits for the next
+// query instead of getting a cached result, so that a player's list has the room that she has just created.
+//
+// # Finding a player's seat
+//
+// A room recognizes every attempt of a join, but quick play must also find that room again. The gateway, the owner and the room's
+// host each remember where recent joins and users were sent. For a repeated join, the gateway first asks all hosts of the kind.
+// A join that reclaims a seat causes that search only if the owner expects one, from the hashes of disconnected users that hosts
+// send it. So a new player costs no call.
+//
+// All of this is soft state. Quick play gives a second seat if the first one's host cannot be reached, or if no node remembers a
+// room that is not loaded or has changed its labels. An owner that has not sent the user to her room also misses the seat while
+// she still seems connected, or while that room is being restored. The first seat then expires with its grace period.
 //
 // # Placement
 //

@@ -94,8 +94,8 @@ func TestSearchTermsAreInHeadingsOrGlossary(t *testing.T) {
 // figureSources locates each row of the README's performance table in the benchmark results. The two groups of a
 // pattern capture p50 and p99.
 var figureSources = map[string]struct{ pattern, unit string }{
-	"after her room's host has crashed":            {`bench failover -kill host[^|]*\| ([\d.]+) s \| ([\d.]+) s`, "s"},
-	"after her gateway has crashed":                {`bench failover -kill gateway[^|]*\| ([\d.]+) s \| ([\d.]+) s`, "s"},
+	"after her room's host has crashed":            {`-kill host[^|]*\| ([\d.]+) s \| ([\d.]+) s`, "s"},
+	"after her gateway has crashed":                {`-kill gateway[^|]*\| ([\d.]+) s \| ([\d.]+) s`, "s"},
 	"while a drain moves her room to another host": {`\| pause per room, p50 \| ([\d.]+) ms .*\n\| pause per room, p99 \| ([\d.]+) ms`, "ms"},
 }
 
@@ -125,7 +125,7 @@ func checkFigures(readme, benchmarks string) error {
 
 func TestReadmeFiguresMatchBenchmarks(t *testing.T) {
 	readme := readPage(t, "README.md")
-	benchmarks := readPage(t, "docs/design/benchmarks-load.md") + readPage(t, "docs/design/benchmarks-recovery.md")
+	benchmarks := readPage(t, "docs/design/benchmarks.md")
 	if err := checkFigures(readme, benchmarks); err != nil {
 		t.Fatal(err)
 	}

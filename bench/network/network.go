@@ -1,7 +1,7 @@
 //go:build linux
 
 // Package network measures what players feel on bad network paths. Each system's JavaScript client plays against its server
-// through [relay.Relay]. See docs/design/benchmarks-network.md.
+// through [relay.Relay]. See docs/design/benchmarks.md.
 package network
 
 import (

@@ -6,7 +6,7 @@
 //	}}))
 //	host.Main(append(game.Kinds(), accounts.Kinds()...)...)
 //
-// docs/guides/accounts.md has the page's side, and docs/design/accounts.md the invariants.
+// docs/guides/accounts.md has the page's side, and docs/design/accounts.md the threats.
 package accounts
 
 import (

@@ -1,5 +1,11 @@
 // Package sqlitestore, which games do not need, implements [snapshot.Store] on a single SQLite file, which the
-// processes of one machine share. See docs/design/store.md for its durability.
+// processes of one machine share. The file is in WAL mode, so its directory must be on a local disk.
+//
+// Only one process can write at a time, so each gathers its calls for up to 20 ms, and commits them together. A lone room does
+// not wait. A commit is confirmed once the write-ahead log is synced. A sync holds no lock, so the next commit is written
+// meanwhile. Only leases do not wait for it, because a power cut ends them anyway.
+//
+// SQLite writes whole pages, and changing one room touches several. So the writes of busy rooms go to a spool; see spool.go.
 //
 // # Special cases
 //

@@ -24,4 +24,10 @@
 //
 // A power cut may take writes from the store that the bucket already has. The store therefore holds the list of its own
 // layers. That list goes back too, and the next backup builds on the one before.
+//
+// # Why not another tool
+//
+// Litestream (0.5) has no encryption of its own. It copies the pages of the write-ahead log, most of which hold the spool's
+// short-lived writes, and cannot tell a damaged room from a changed one. Redis's own snapshots need the right to replicate, which
+// managed services withhold, and would transfer the whole store each minute.
 package remote

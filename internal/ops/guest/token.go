@@ -7,7 +7,7 @@ import (
 )
 
 // Token is the content of a guest token. Once a game has accounts, the text is SECRET.USER.CHECKED.SIGNATURE, which
-// clients of all releases store like SECRET.SIGNATURE. docs/design/accounts.md explains the fields.
+// clients of all releases store like SECRET.SIGNATURE. Package signin explains the fields.
 type Token struct {
 	Secret  string // "" if the token is malformed
 	User    string // ID(Secret), unless this is the session of a player who has signed in

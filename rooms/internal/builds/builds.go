@@ -1,5 +1,5 @@
 // Package builds keeps a room from dropping what another build has written. Packages compat and declared say what a build would
-// lose. See docs/design/room-messages.md.
+// lose.
 //
 // A payload that a room cannot read waits while its sender runs the build that wrote it, because the rollout soon changes the
 // build of one of the two. Then it is read, or fails as a whole. Nothing here holds data: the room does not accept the payload,

@@ -1,5 +1,5 @@
 // Package compat decides whether one build of a game reads all of what another has
-// written for a room. It performs no I/O. See docs/design/room-messages.md.
+// written for a room. It performs no I/O.
 //
 // Everything that rooms exchange has an author: the build that wrote it. A part of it
 // is lost if the author's own route for it would read that part, and the reader's does

@@ -1,5 +1,5 @@
 // Package mail implements the protocol for messages between rooms as a pure state machine. It reads no clock and
-// performs no I/O. See docs/design/room-messages.md.
+// performs no I/O.
 //
 // Each room has a [Box]. Its outbox keeps one lane of messages per target until their outcomes arrive, and its inbox
 // keeps one record per sender until that sender releases it. Boxes exchange [Packet] values over a network that may
@@ -27,6 +27,9 @@
 // A room can get rid of a message only after storing it, so messages do not count toward the size limit of a checkpoint.
 //
 // # Closed and recreated rooms
+//
+// A room that closes accepts no more messages, but is recorded as ended only once its outbox is empty and its senders have
+// released it. So a room that is gone has applied no message that is still pending, and a sender can safely report a failure.
 //
 // After an outage or a rollback, a room may only seem to be gone. A host therefore waits 6 s before it believes that, and
 // always asks both the directory and the store.

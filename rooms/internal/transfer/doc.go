@@ -1,5 +1,5 @@
 // Package transfer moves members between rooms. [Outgoing] is the source's side, and
-// [Incoming] the target's. docs/design/transfers.md has the protocol.
+// [Incoming] the target's.
 //
 // A transfer by rooms.Lead has four steps:
 //

@@ -86,7 +86,7 @@ const (
 	// healWithin bounds the way from a healed network to one membership.
 	healWithin = 15 * time.Second
 	// copiesWithin bounds the life of a second copy after both can be seen: the
-	// rarest way to find it is a round of anti-entropy (docs/design/directory.md).
+	// rarest way to find it is a round of anti-entropy.
 	copiesWithin = 40 * time.Second
 )
 
