@@ -157,24 +157,23 @@ func TestARefusalIsOfOneRequest(t *testing.T) {
 	until(t, "it is counted out", func() bool { return n.counted() == 0 })
 }
 
-// Connections that a loop takes have what the runtime gives to its own, even if the listener has none of it.
+// Connections that a loop takes have the options that the runtime gives to its own, even if they arrived before the
+// listener had them.
 func TestSocketsOfLoops(t *testing.T) {
 	n, ln := newNode(t), listen(t, 0)
 	n.addr = ln.Addr().String()
+	early := n.request(handshakes.Good + "\r\n")
 	runUntil(t, func(ctx context.Context) error { return n.Run(ctx, ln) })
-	n.request("GET /healthz HTTP/1.0\r\n\r\n").response() // the listener is in use
-	listener, err := ln.(*net.TCPListener).SyscallConn()
-	must(t, err)
-	must(t, listener.Control(func(fd uintptr) {
-		must(t, unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NODELAY, 0))
-	}))
-	fd := gatewaysEnd(t, n.greeted().nc)
-	for _, o := range []struct{ level, name, value int }{
-		{unix.SOL_SOCKET, unix.SO_KEEPALIVE, 1}, {unix.IPPROTO_TCP, unix.TCP_KEEPIDLE, 15}, {unix.IPPROTO_TCP, unix.TCP_KEEPINTVL, 15},
-		{unix.IPPROTO_TCP, unix.TCP_KEEPCNT, 9}, {unix.IPPROTO_TCP, unix.TCP_NODELAY, 1},
-	} {
-		if got, err := unix.GetsockoptInt(fd, o.level, o.name); err != nil || got != o.value {
-			t.Errorf("option %d of level %d is %d (%v), want %d", o.name, o.level, got, err, o.value)
+	early.response()
+	for _, c := range []*rawClient{early, n.greeted(), n.greeted()} {
+		fd := gatewaysEnd(t, c.nc)
+		for _, o := range []struct{ level, name, value int }{
+			{unix.SOL_SOCKET, unix.SO_KEEPALIVE, 1}, {unix.IPPROTO_TCP, unix.TCP_KEEPIDLE, 15}, {unix.IPPROTO_TCP, unix.TCP_KEEPINTVL, 15},
+			{unix.IPPROTO_TCP, unix.TCP_KEEPCNT, 9}, {unix.IPPROTO_TCP, unix.TCP_NODELAY, 1},
+		} {
+			if got, err := unix.GetsockoptInt(fd, o.level, o.name); err != nil || got != o.value {
+				t.Errorf("option %d of level %d is %d (%v), want %d", o.name, o.level, got, err, o.value)
+			}
 		}
 	}
 }

@@ -156,7 +156,8 @@ func (w *rejections) request(id string, v ruling) {
 }
 
 func (w *rejections) refer(id string, v ruling) {
-	_, err := w.tab.ask(fmt.Appendf(nil, `{"type":"referral","To":%q,"Petition":%s}`, backClerk, v.payload(id)))
+	nested := strings.Replace(string(v.payload(id)), `"type":"petition",`, "", 1) // only the outermost value names its type
+	_, err := w.tab.ask(fmt.Appendf(nil, `{"type":"referral","To":%q,"Petition":%s}`, backClerk, nested))
 	w.checkError("referral "+id, v, err, v.referral)
 	w.expectHandled(backClerk, id, v)
 }

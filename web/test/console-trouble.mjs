@@ -60,7 +60,7 @@ export async function namesHungHost(browser, at, demo, shoot) {
     await problem.waitFor();
     assert.match(await problem.locator('.do').innerText(), /process/);
     await problem.locator('summary').tap();
-    await problem.locator('.entry li', { hasText: 'If it hangs' }).first().waitFor(); // the runbook's words
+    await problem.locator('.entry li', { hasText: 'If a node hangs' }).first().waitFor(); // the runbook's words
     await shoot(page, 'console-hung');
   } finally {
     process.kill(pid, 'SIGCONT');

@@ -78,7 +78,7 @@ func TestTutorial(t *testing.T) {
 	r.change("web/main.ts", "\nObject.assign(window, { edition: 'second' });\n")
 	r.change("main.go", "\nfunc init() { println(\"the second edition starts\") }\n")
 	r.sh(r.game, r.drill("upload"))
-	r.sh(r.server, strings.TrimSpace(r.drill("rollout"))+" --canary 0") // which would take 90 s
+	r.sh(r.server, strings.TrimSpace(r.drill("update"))+" --canary 0") // which would take 90 s
 	b.do("refetch")
 	if last = b.do("play"); last.Closed != before.Closed || last.Opened != before.Opened {
 		t.Errorf("sockets were closed by a crash or a reload: %+v, then %+v", before, last)

@@ -86,6 +86,9 @@ func (g *game) operate() {
 	g.succeeds("drain", owner, "--cancel", "--data", g.data)
 	g.succeeds("backup", filepath.Join(g.data, "backup"), "--data", filepath.Join(g.data, "store"))
 	for _, node := range []string{owner, "gateway-1"} {
+		if n := g.saved.drops.Load() + g.unsaved.drops.Load(); n > 0 {
+			g.t.Errorf("%d sockets were closed before the gateway's restart", n)
+		}
 		if inPlace {
 			g.succeeds("restart", node, "--data", g.data)
 		} else {
@@ -99,9 +102,6 @@ func (g *game) operate() {
 }
 
 func (g *game) killDev() {
-	if n := g.saved.drops.Load() + g.unsaved.drops.Load(); n > 0 {
-		g.t.Errorf("%d sockets were closed so far", n)
-	}
 	pids := g.pids()
 	kill(g.t, g.dev.cmd.Process.Pid)
 	<-g.dev.exited

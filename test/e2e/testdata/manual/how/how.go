@@ -118,4 +118,3 @@ func (g *match) move(r rooms.Room, m rooms.Member, in Move) error {
 	}
 	return nil
 }
-
