@@ -64,7 +64,7 @@ const (
 	confirmTimeout  = pingTimeout + endLeaseTimeout + 200*time.Millisecond
 	probeTimeout    = 4 * time.Second
 	notifyTimeout   = time.Second
-	maxProbes       = 256
+	maxProbes       = 256 // concurrent probes; further suspects are left to gossip
 	maxConfirmers   = 3
 )
 

@@ -22,9 +22,9 @@ const (
 	refreshPatience = 20 * time.Millisecond
 	reserveTimeout  = 500 * time.Millisecond
 	maxOpenKeys     = 256  // kinds and pools in use for matchmaking
-	maxOpenRooms    = 4096 // tracked rooms per key
+	maxOpenRooms    = 4096 // tracked rooms per key; beyond it, hosts are queried by filter
 	maxOpenGone     = 256  // per key: counted surplus rooms, and as many hidden rooms
-	maxOpenWait     = 8192 // requests in flight per key
+	maxOpenWait     = 8192 // requests in flight per key; further ones are busy
 	maxOpenServed   = 256  // of those, the ones that choose, reserve or create; the others queue
 	maxSeatTries    = 8    // rooms that may reject one request's reservation
 )

@@ -24,7 +24,7 @@ const (
 	maxNodes   = 4096 // live nodes; further nodes are kept out of the view
 	maxRemoved = 4096
 	maxGone    = 256
-	maxSeen    = 1024 // kinds
+	maxSeen    = 1024 // kinds; a further one is unknown once its host leaves
 )
 
 // Members maintains the view of which nodes appear to be alive. The view is a hint: a node in it may be gone, and a

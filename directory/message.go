@@ -42,7 +42,7 @@ const (
 	maxBatch    = 512     // changes in one callEntries
 	maxOpen     = 256     // rooms in one openReply
 	maxHops     = 2       // forwards of one callLocate
-	maxListHost = 1024    // hosts queried for one list
+	maxListHost = 1024    // hosts queried for one list; the rest count as unresponsive
 )
 
 var (

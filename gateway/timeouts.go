@@ -21,7 +21,7 @@ var defaultTimeouts = timeouts{
 }
 
 const (
-	headerTimeout   = 3 * time.Second
+	headerTimeout   = 3 * time.Second // for the TLS handshake and the headers; then the connection is closed
 	httpIdleTimeout = 30 * time.Second
 	redialTimeout   = 300 * time.Millisecond
 )

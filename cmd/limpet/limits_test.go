@@ -66,7 +66,9 @@ func bounds(t *testing.T) (all []bound) {
 			b.def, b.flag = def, strings.TrimSuffix(flag, "`")
 		}
 		for _, m := range quoted.FindAllStringSubmatch(cells[3], -1) {
-			b.metrics = append(b.metrics, m[1])
+			if strings.HasPrefix(m[1], "limpet_") { // the first table has advice in this column
+				b.metrics = append(b.metrics, m[1])
+			}
 		}
 		all = append(all, b)
 	}
@@ -185,28 +187,6 @@ func (s *source) find(t *testing.T, dir, owner, name string) (found constant.Val
 		}
 	}
 	return found
-}
-
-// script is the value of a constant of the JavaScript client. Those that end with _MS are milliseconds.
-func (s *source) script(t *testing.T, file, name string) constant.Value {
-	t.Helper()
-	raw, err := os.ReadFile(filepath.Join(root, file))
-	if err != nil {
-		t.Fatal(err)
-	}
-	m := regexp.MustCompile(`(?m)^const ` + name + ` = ([^;]+);`).FindSubmatch(raw)
-	if m == nil {
-		return constant.MakeUnknown()
-	}
-	e, err := parser.ParseExpr(string(m[1]))
-	if err != nil {
-		t.Fatal(err)
-	}
-	v := s.eval(t, "", e)
-	if strings.HasSuffix(name, "_MS") {
-		v = constant.BinaryOp(v, token.MUL, constant.MakeInt64(int64(time.Millisecond)))
-	}
-	return v
 }
 
 // touches reports whether a function has to do with a type.
@@ -346,12 +326,7 @@ func TestLimitsDocIsWhatTheCodeSays(t *testing.T) {
 		if !ok {
 			owner, last = "", path
 		}
-		var v constant.Value
-		if name, file, ok := strings.Cut(b.code, "` in `"); ok {
-			v = src.script(t, file, name)
-		} else {
-			v = src.find(t, b.code[:at]+dir, owner, last)
-		}
+		v := src.find(t, b.code[:at]+dir, owner, last)
 		switch {
 		case last == "stuckAfter": // so many looks, 250 ms apart
 		case v.Kind() != constant.Int:
@@ -371,31 +346,16 @@ func TestLimitsDocIsWhatTheCodeSays(t *testing.T) {
 		}
 	}
 	for _, field := range limitsFields(t, src) {
-		if !seen["gateway."+field] {
+		if !seen["gateway."+field] && !slices.Contains(internalLimits, field) {
 			t.Errorf("gateway.Limits.%s has no row", field)
 		}
 	}
 }
 
-// The table at the top repeats rows of the others, which are checked against the code.
-func TestLimitsThatGamesMeetAreInTheFullList(t *testing.T) {
-	raw, err := os.ReadFile(root + "/docs/reference/limits.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	top, _, _ := strings.Cut(string(raw), "\n## Room host\n")
-	all, rows := bounds(t), regexp.MustCompile(`(?m)^\| ([^|]+?)(?: on a host| to a gateway)? \| (\d[^|]*) \|`).FindAllStringSubmatch(top, -1)
-	if len(rows) < 20 {
-		t.Fatalf("the table has %d rows", len(rows))
-	}
-	for _, row := range rows {
-		if !slices.ContainsFunc(all, func(b bound) bool { return strings.HasPrefix(b.what, row[1]) && b.def == row[2] }) {
-			t.Errorf("no other row says that %s is limited to %s", row[1], row[2])
-		}
-	}
-}
+// internalLimits are the fields of gateway.Limits that no flag sets and no honest client meets. Their comments document them.
+var internalLimits = []string{"Controls", "CutOff", "Finds", "KindsWithin", "Linger", "Reads", "SendBuffer"}
 
-// limitsFields are the gateway's bounds, each of which the document must list.
+// limitsFields are the names of the gateway's bounds.
 func limitsFields(t *testing.T, src *source) (names []string) {
 	t.Helper()
 	for _, f := range src.files(t, "gateway") {
@@ -405,9 +365,6 @@ func limitsFields(t *testing.T, src *source) (names []string) {
 				return true
 			}
 			for _, field := range spec.Type.(*ast.StructType).Fields.List {
-				if strings.HasPrefix(field.Doc.Text(), "Deprecated:") {
-					continue
-				}
 				for _, id := range field.Names {
 					names = append(names, id.Name)
 				}

@@ -14,7 +14,7 @@ const (
 	maxLogins = 16
 	// maxSessions applies to each login, so that a portal that signs in at every visit ends no session of another.
 	maxSessions = 16
-	maxProofs   = 32
+	maxProofs   = 32 // used proofs that an account remembers; the oldest is evicted
 )
 
 // accountRoom has a user's logins and sessions. Every login room that names the user is among its Logins, is Linking,

@@ -46,8 +46,8 @@ const (
 	flagDirty = 1 << 0 // the room has changes that are not in the store
 	flagStore = 1 << 1 // no block: load the room from the store
 
-	maxIndex = 256 << 20
-	maxBlock = 1 << 30
+	maxIndex = 256 << 20 // bytes; beyond it the handover uses the store
+	maxBlock = 1 << 30   // bytes of one room; a larger one passes through the store
 	maxName  = 255
 
 	countBytes = 4 // the room count at the start of the index

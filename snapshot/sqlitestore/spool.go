@@ -14,7 +14,7 @@ import (
 const (
 	busyWrites    = 2        // since the last flush, from which a room is spooled
 	maxSpooled    = 8 << 10  // rooms; it bounds the time to apply the spool after a crash
-	maxCounted    = 64 << 10 // rooms whose writes are counted
+	maxCounted    = 64 << 10 // rooms whose writes are counted; then the counts restart
 	maxSpoolWrite = 32 << 10 // bytes; a larger record fills its pages anyway
 
 	// A flush begins at any of these limits, which bound the time to read the spool after a crash. They apply to each half of

@@ -1,7 +1,7 @@
 import { deadline } from './deadline.js';
 import { getGlobal } from './globals.js';
 
-const MAX_ATTEMPTS = 5;
+const MAX_ATTEMPTS = 5; // of one call; it then waits for those in flight
 const REPEAT_MS = 5_000; // between attempts, while the client has no working connection
 const MIN_GRACE_MS = 5_000;
 

@@ -7,7 +7,7 @@ import { Probes } from './probes.js';
 import { Rejections } from './rejections.js';
 import { Schedule } from './schedule.js';
 
-const HELLO_MS = 15_000;
+const HELLO_MS = 15_000; // until the welcome; then the next gateway is tried
 const SEARCH_OPEN_MS = 10_000; // browsers open one socket per address at a time, so a late attempt holds up the next
 const FAST_PATH_MS = 1_200; // three round trips of this length fit into an attempt that is not late
 const WAKE_MS = 1_000; // a page gets several events for one change

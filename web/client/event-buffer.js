@@ -1,5 +1,5 @@
 const MAX_COUNT = 1024;
-const MAX_BYTES = 1 << 20;
+const MAX_BYTES = 1 << 20; // beyond it messages are dropped, and the room gets a gap
 const MAX_SYNC = 12 << 20; // bytes, with SYNC_COST for each event: more than a room's Sync may have
 const SYNC_COST = 64;
 const BREAKS = new Set(['gap', 'rewound']); // they make the messages before them useless

@@ -4,7 +4,7 @@ import { getGlobal } from './globals.js';
 
 /** @typedef {import('./deadline.js').Env} Env */
 
-const TIMEOUT_MS = 5_000;
+const TIMEOUT_MS = 5_000; // after which the reason stays unknown
 
 /**
  * Returns whether a gateway accepts pages of an origin, or undefined if no gateway has answered in time.

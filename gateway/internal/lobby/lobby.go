@@ -18,7 +18,7 @@ import (
 const (
 	refreshInterval = time.Second // of a watched page
 	maxPages        = 256         // watched through one gateway
-	maxWatchers     = 20_000      // of one page
+	maxWatchers     = 20_000      // of one page; further ones are busy
 
 	// MaxWatches is the maximum number of pages that one client may watch.
 	MaxWatches = 4

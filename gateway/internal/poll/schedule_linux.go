@@ -14,7 +14,7 @@ const (
 
 	sameDeadline = 200 * time.Microsecond // deadlines closer than this count as one
 	deadlineLife = 2 * time.Second        // since the last message that had it
-	maxDeadlines = 32
+	maxDeadlines = 32                     // beyond it, sockets are read immediately
 )
 
 // left returns the time until the next occurrence that is more than margin away, minus margin.

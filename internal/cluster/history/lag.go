@@ -32,7 +32,7 @@ const RoundTripInterval = 10 * time.Minute
 const (
 	episodeGap  = 10 * time.Second // without a delay, after which an episode is over
 	maxEpisode  = 5 * time.Minute  // after which a further delay ends an episode, so that it gets logged
-	maxEpisodes = 50_000           // open ones, for connections and separately for the rest
+	maxEpisodes = 50_000           // open ones, for connections and separately for the rest; further ones are dropped
 )
 
 // Lagger is what a delay affects, and why. See Lag for the meaning of empty fields.

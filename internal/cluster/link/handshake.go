@@ -27,7 +27,7 @@ import (
 const (
 	magic    = "LIMPETLINK"
 	version  = 2
-	maxHello = 1024
+	maxHello = 1024 // concurrent inbound handshakes; further connections are closed
 )
 
 type hello struct {

@@ -10,7 +10,7 @@ import (
 const (
 	minUptime       = 5 * time.Second // a child that exits sooner is restarted with a delay
 	minRestartDelay = 500 * time.Millisecond
-	maxRestartDelay = 30 * time.Second
+	maxRestartDelay = 30 * time.Second // before a crashed process starts again
 
 	maxStrikes   = 5 // crashes without a room at fault within strikeWindow that quarantine the kind
 	strikeWindow = 10 * time.Minute

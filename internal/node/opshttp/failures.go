@@ -10,7 +10,7 @@ import (
 const (
 	maxFailures     = 10              // burst
 	failureInterval = 6 * time.Second // refill time of one attempt
-	maxFailing      = 1024            // addresses tracked
+	maxFailing      = 1024            // addresses tracked; the one that recovers soonest is evicted
 	failureWindow   = maxFailures * failureInterval
 )
 

@@ -17,7 +17,7 @@ func User(id string) Player {
 
 const (
 	rememberFor   = 2 * time.Minute
-	maxRemembered = 100_000
+	maxRemembered = 100_000 // players whose turn or departure is known; the oldest count as newcomers
 )
 
 // memory keeps a value for each player, for between one and two periods. A period ends after rememberFor, or with

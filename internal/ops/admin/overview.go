@@ -26,7 +26,7 @@ const (
 	withoutRooms = "brief"
 )
 
-const reportTimeout = 2 * time.Second
+const reportTimeout = 2 * time.Second // nodes that respond later are listed as missing
 
 // GetCluster collects the reports of all nodes.
 var GetCluster = route(opshttp.RoleRead, "GET /v1/cluster",

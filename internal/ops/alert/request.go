@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	requestTimeout = 8 * time.Second
+	requestTimeout = 8 * time.Second // then the request is retried
 	maxRetryAfter  = time.Hour
 )
 

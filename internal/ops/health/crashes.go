@@ -11,7 +11,7 @@ import (
 
 const (
 	crashesFor = 10 * time.Minute
-	maxCrashes = 256
+	maxCrashes = 256 // that a gateway reports; the oldest is evicted
 )
 
 // Crashes reports hosts that have crashed and come back, which look healthy between crashes. It is not safe for concurrent

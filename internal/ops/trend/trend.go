@@ -16,7 +16,7 @@ import (
 
 const (
 	step       = 10 * time.Second
-	maxSamples = 360
+	maxSamples = 360 // per node; the oldest is evicted
 	// settle is the time that nodes get to take a sample before it is shown. It is also the shortest time between two
 	// samples, over which a rate means little.
 	settle = time.Second

@@ -35,7 +35,7 @@ const (
 	codeLen  = 12                                 // all but the first character are random: 55 bits
 
 	lifetime   = 10 * time.Minute
-	maxCodes   = 1 << 14 // and addresses whose codes are counted
+	maxCodes   = 1 << 14 // and addresses whose codes are counted; the oldest is evicted
 	maxCreated = 1000    // per address and minute; in a lifetime, that is fewer than maxCodes
 	askTimeout = 5 * time.Second
 )

@@ -21,7 +21,7 @@ const (
 	minFailures    = 5
 	// failuresLast is the time after a route's latest failure at which its failures are forgotten.
 	failuresLast     = time.Hour
-	maxFailingRoutes = 256
+	maxFailingRoutes = 256 // further routes are not reported
 	maxCause         = 200 // bytes
 )
 

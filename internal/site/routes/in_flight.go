@@ -12,7 +12,7 @@ const (
 	// further ones wait. Loopback is exempt.
 	maxAddressRequests = 128
 	crowdedAt          = maxRequests * 3 / 4
-	maxWaitingRequests = 1024
+	maxWaitingRequests = 1024 // further ones get status 429
 )
 
 // inFlight counts a gateway's requests. It is safe for concurrent use.

@@ -31,7 +31,7 @@ type remains struct {
 }
 
 const (
-	maxMissedBytes = 4 << 20
+	maxMissedBytes = 4 << 20 // of the calls that a closed room keeps for its return; more are dropped, with a warning
 	callOverhead   = 96
 )
 

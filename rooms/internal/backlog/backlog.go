@@ -26,7 +26,7 @@ import (
 // Limits of the held inputs. Each counts as its payload plus overhead.
 const (
 	maxMemberBytes = 1 << 20
-	maxRoomBytes   = 32 << 20
+	maxRoomBytes   = 32 << 20 // beyond either limit, the sender's inputs are handled at once
 	overhead       = 160
 )
 

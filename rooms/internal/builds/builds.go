@@ -58,7 +58,7 @@ type Config struct {
 
 // Limits of a Mediator.
 const (
-	maxWaits    = 32 << 10 // rooms whose waits are remembered
+	maxWaits    = 32 << 10 // rooms whose waits are remembered; the oldest is evicted
 	maxNames    = 200      // bytes of a reason that name what is lost
 	callTimeout = 2 * time.Second
 )

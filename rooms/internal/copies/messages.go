@@ -20,7 +20,7 @@ import (
 // after the last, which is replaced as further ones come. No message waits for either.
 
 const (
-	maxReached      = 1 << 16  // rooms that wait for either copy
+	maxReached      = 1 << 16  // rooms that wait for either copy; further ones get none, and a restore reports that
 	maxReachedBytes = 64 << 20 // of the first copies that wait
 	reachedAtOnce   = 16
 	orderSlack      = 20 * time.Millisecond // by which an earlier copy's time may be ahead

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	maxBroken   = 1024            // broken rooms remembered
+	maxBroken   = 1024            // broken rooms remembered; the oldest is retried on demand
 	brokenPause = 5 * time.Second // between attempts to start one, until it is quarantined
 	// brokenRetry is the retry delay sent to callers. An operator or a new build may repair the room at any time.
 	brokenRetry = 2 * time.Second

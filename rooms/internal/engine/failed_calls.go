@@ -79,7 +79,7 @@ func failedCalls(a *actor.Room) []api.FailedCall {
 }
 
 const (
-	maxTroubled = 4096 // rooms remembered
+	maxTroubled = 4096 // rooms remembered; the oldest is evicted
 	// troubleReported is how long a room that has left the host is still reported. By then it has been retried somewhere.
 	troubleReported = failed.MaxBackoff + time.Minute
 	troubleSweep    = 10 * time.Second

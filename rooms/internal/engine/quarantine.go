@@ -24,7 +24,7 @@ const (
 	maxFailures    = 3                   // failures within failureWindow that quarantine a room
 	kindRooms      = 3                   // rooms that keep hanging without a poison input, and so quarantine their kind
 	failureWindow  = 10 * time.Minute    // also the maximum duration of a quarantine
-	maxFailedRooms = 1024                // remembered
+	maxFailedRooms = 1024                // remembered; the oldest is evicted
 	failedBuilds   = 3                   // builds whose failures are remembered per room
 	maxPoisoned    = 2 * rooms.MaxOutbox // remembered; every message of an outbox may be one
 )

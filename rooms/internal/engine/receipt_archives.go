@@ -31,7 +31,7 @@ const (
 
 	// At either size, new commands with a key are rejected until receipts expire.
 	maxArchiveBytes  = 64 << 20  // of a room
-	maxArchivesBytes = 512 << 20 // of a host
+	maxArchivesBytes = 512 << 20 // of a host; beyond it new keys are refused
 
 	archiveSweepInterval = 10 * time.Second
 	// archiveLinger is how much of the store's uptime an unused archive stays in memory, for repairs.

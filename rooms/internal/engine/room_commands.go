@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	maxCommands      = 64  // operator requests in flight per host
+	maxCommands      = 64  // operator requests in flight per host; further ones are busy
 	maxMembersListed = 500 // members per response
 	commandTimeout   = 10 * time.Second
 )

@@ -15,7 +15,7 @@ import (
 
 const (
 	marksFor = 24 * time.Hour // the maximum lifetime of a ticket
-	maxMarks = 256            // of one name; the store reads them all for each new one
+	maxMarks = 256            // of one name; the store reads them all for each new one. Beyond it, earlier tickets are void
 
 	// creationWindow is the maximum time between reading a name's history and creating its room. After that, another
 	// host may have run a whole match in between, so the room gets no marker.

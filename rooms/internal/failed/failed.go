@@ -25,12 +25,12 @@ import (
 // Limits of a List.
 const (
 	maxCalls = 1024
-	maxBytes = 512 << 10
+	maxBytes = 512 << 10 // of the calls' arguments; beyond it replies wait, and other calls quarantine the room
 )
 
 const (
-	minBackoff = time.Second // before the first retry of a call; it grows fourfold
-	MaxBackoff = 10 * time.Minute
+	minBackoff = time.Second      // before the first retry of a call; it grows fourfold
+	MaxBackoff = 10 * time.Minute // between the retries of one call
 	// maxPause limits the pause between the retries of different calls. Each failure restarts the room.
 	maxPause = 30 * time.Second
 

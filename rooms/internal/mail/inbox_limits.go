@@ -10,7 +10,7 @@ import (
 const (
 	maxSenders      = 4096      // that are not released; as many again may be
 	maxOutcomeBytes = 128 << 10 // one sender may use half
-	maxInboxBytes   = 4 << 20   // of all outcomes and senders
+	maxInboxBytes   = 4 << 20   // of all outcomes and senders; beyond it senders wait
 )
 
 // Upper bounds for the size of a checkpoint's records, apart from their data.

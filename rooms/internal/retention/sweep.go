@@ -32,7 +32,7 @@ import (
 )
 
 const (
-	sweepInterval = 10 * time.Minute
+	sweepInterval = 10 * time.Minute // between scans for expired rooms, or less if retention is short
 	firstSweep    = 10 * time.Second // after the start, so that the rooms whose players return start first
 	dutyDivisor   = 10               // a sweep keeps the store busy for 1/dutyDivisor of the time
 	pageTimeout   = time.Minute
