@@ -190,13 +190,13 @@ func TestTrailingBytesAreIgnored(t *testing.T) {
 			continue // what follows is payload
 		}
 		for _, e := range examplesOf(t, k) {
-			if lacksGuest := k.name == "hello" && e.values["guest"] == ""; lacksGuest || e.values["supported"] == uint64(0) {
+			if lacksGuest := k.name == "hello" && e.Values["guest"] == ""; lacksGuest || e.Values["supported"] == uint64(0) {
 				continue // the next byte is that field
 			}
 			decoded, err := k.decode(append(bytes.Clone(e.msg), 9, 8, 7))
 			if err != nil {
 				t.Errorf("%s: %v", k.name, err)
-			} else if got := toFields(decoded); !maps.Equal(got, e.values) {
+			} else if got := toFields(decoded); !maps.Equal(got, e.Values) {
 				t.Errorf("%s: trailing bytes change it to %v", k.name, got)
 			}
 		}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/hex"
 	"encoding/json"
-	"flag"
 	"fmt"
 	"maps"
 	"os"
@@ -16,14 +15,12 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "write testdata/frames.json anew from the document")
-
 const (
 	documentPath = "../docs/reference/protocol.md"
 	vectorsPath  = "testdata/frames.json"
 )
 
-// section is a part of the document that describes one frame.
+// section is a part of the document that describes one frame, with that frame's test vectors.
 type section struct {
 	name     string
 	typ      Type
@@ -35,11 +32,14 @@ type section struct {
 // row is one field of a frame.
 type row struct{ name, typ string }
 
-// example is a frame in the document, as values and as bytes.
+// example is a test vector: a frame as values and as bytes.
 type example struct {
-	values map[string]any
+	Frame  string
+	Type   Type
+	From   string
+	Hex    string
+	Values map[string]any `json:"value"`
 	msg    []byte
-	groups []string // how its bytes are written
 }
 
 var (
@@ -60,10 +60,10 @@ func readDocument(t *testing.T) []string {
 // sections reads the frames out of the document, and the fields of attach.
 func sections(t *testing.T) (frames []section, attach []row) {
 	t.Helper()
-	from, lines := "", readDocument(t)
+	from, examples := "", readExamples(t)
 	var in *section
 	inAttach := false
-	for i, line := range lines {
+	for _, line := range readDocument(t) {
 		switch {
 		case strings.HasPrefix(line, "## "):
 			from, in, inAttach = strings.TrimPrefix(line, "## Frames from "), nil, false
@@ -72,14 +72,12 @@ func sections(t *testing.T) (frames []section, attach []row) {
 		case frameHead.MatchString(line):
 			m := frameHead.FindStringSubmatch(line)
 			typ, _ := strconv.ParseUint(m[2], 16, 8)
-			frames = append(frames, section{name: m[1], typ: Type(typ), from: from})
+			frames = append(frames, section{name: m[1], typ: Type(typ), from: from, examples: examples[m[1]]})
 			in = &frames[len(frames)-1]
 		case inAttach && fieldList.MatchString(line):
 			attach = readFields(line)
 		case in != nil && fieldList.MatchString(line):
 			in.fields = readFields(line)
-		case in != nil && line == "```frame":
-			in.examples = append(in.examples, readExample(t, lines[i+1:]))
 		}
 	}
 	return frames, attach
@@ -94,47 +92,47 @@ func readFields(line string) (rows []row) {
 	return rows
 }
 
-func readExample(t *testing.T, lines []string) example {
+// readExamples returns the test vectors by the names of their frames.
+func readExamples(t *testing.T) map[string][]example {
 	t.Helper()
-	var e example
-	d := json.NewDecoder(strings.NewReader(lines[0]))
-	d.UseNumber()
-	if err := d.Decode(&e.values); err != nil {
-		t.Fatalf("example %s: %v", lines[0], err)
-	}
-	for name, v := range e.values {
-		switch v := v.(type) {
-		case json.Number:
-			n, err := strconv.ParseUint(v.String(), 10, 64)
-			if err != nil {
-				t.Fatalf("example %s: %v", lines[0], err)
-			}
-			e.values[name] = n
-		case bool:
-			e.values[name] = plain(reflect.ValueOf(v))
-		}
-	}
-	end := slices.Index(lines, "```")
-	e.groups = strings.Fields(strings.Join(lines[1:end], " "))
-	msg, err := hex.DecodeString(strings.Join(e.groups, ""))
+	text, err := os.ReadFile(vectorsPath)
 	if err != nil {
-		t.Fatalf("example %s: %v", lines[0], err)
+		t.Fatal(err)
 	}
-	e.msg = msg
-	return e
+	var all []example
+	d := json.NewDecoder(bytes.NewReader(text))
+	d.UseNumber()
+	if err := d.Decode(&all); err != nil {
+		t.Fatal(err)
+	}
+	byFrame := map[string][]example{}
+	for _, e := range all {
+		for name, v := range e.Values {
+			switch v := v.(type) {
+			case json.Number:
+				if e.Values[name], err = strconv.ParseUint(v.String(), 10, 64); err != nil {
+					t.Fatalf("example %s: %v", e.Hex, err)
+				}
+			case bool:
+				e.Values[name] = plain(reflect.ValueOf(v))
+			}
+		}
+		if e.msg, err = hex.DecodeString(e.Hex); err != nil {
+			t.Fatalf("example %s: %v", e.Hex, err)
+		}
+		byFrame[e.Frame] = append(byFrame[e.Frame], e)
+	}
+	return byFrame
 }
 
-// examplesOf are the document's examples of a frame.
+// examplesOf returns the test vectors of a frame.
 func examplesOf(t *testing.T, k frameKind) []example {
 	t.Helper()
-	frames, _ := sections(t)
-	for _, s := range frames {
-		if s.name == k.name {
-			return s.examples
-		}
+	examples := readExamples(t)[k.name]
+	if len(examples) == 0 {
+		t.Fatalf("%s: no example", k.name)
 	}
-	t.Fatalf("%s: not in the document", k.name)
-	return nil
+	return examples
 }
 
 func TestDocumentDescribesEveryFrame(t *testing.T) {
@@ -161,7 +159,7 @@ func TestDocumentDescribesEveryFrame(t *testing.T) {
 	}
 }
 
-func TestDocumentExamplesMatchTheCode(t *testing.T) {
+func TestExamplesMatchTheCode(t *testing.T) {
 	frames, _ := sections(t)
 	for _, s := range frames {
 		i := slices.IndexFunc(allFrames(), func(k frameKind) bool { return k.name == s.name })
@@ -170,21 +168,21 @@ func TestDocumentExamplesMatchTheCode(t *testing.T) {
 		}
 		k := allFrames()[i]
 		for _, e := range s.examples {
-			frame, err := fromFields(k.sample, e.values)
+			frame, err := fromFields(k.sample, e.Values)
 			if err != nil {
-				t.Errorf("%s: %v: %v", s.name, e.values, err)
+				t.Errorf("%s: %v: %v", s.name, e.Values, err)
 				continue
 			}
 			if got := k.encode(frame); !bytes.Equal(got, e.msg) {
-				t.Errorf("%s: %v encodes to\n% x, the document has\n% x", s.name, e.values, got, e.msg)
+				t.Errorf("%s: %v encodes to\n% x, the example has\n% x", s.name, e.Values, got, e.msg)
 			}
 			decoded, err := k.decode(e.msg)
 			if err != nil {
 				t.Errorf("%s: decode % x: %v", s.name, e.msg, err)
 				continue
 			}
-			if got := toFields(decoded); !maps.Equal(got, e.values) {
-				t.Errorf("%s: % x decodes to\n%v, the document has\n%v", s.name, e.msg, got, e.values)
+			if got := toFields(decoded); !maps.Equal(got, e.Values) {
+				t.Errorf("%s: % x decodes to\n%v, the example has\n%v", s.name, e.msg, got, e.Values)
 			}
 		}
 	}
@@ -204,23 +202,21 @@ func TestDocumentTablesMatchTheExamples(t *testing.T) {
 			}
 		}
 		for _, e := range s.examples {
-			got, groups, err := readByTable(rows, e.msg[1:])
+			got, err := readByTable(rows, e.msg[1:])
 			if err != nil {
 				t.Errorf("%s: %v", s.name, err)
-			} else if !maps.Equal(got, e.values) {
-				t.Errorf("%s: the table reads\n%v, the example says\n%v", s.name, got, e.values)
-			} else if !slices.Equal(groups, e.groups[1:]) {
-				t.Errorf("%s: the table's fields are %q, the example has %q", s.name, groups, e.groups[1:])
+			} else if !maps.Equal(got, e.Values) {
+				t.Errorf("%s: the table reads\n%v, the example says\n%v", s.name, got, e.Values)
 			}
-			if Type(e.msg[0]) != s.typ {
-				t.Errorf("%s: example of type %#x, want %#x", s.name, e.msg[0], s.typ)
+			if Type(e.msg[0]) != s.typ || e.Type != s.typ || e.From+"s" != s.from {
+				t.Errorf("%s: example %s has the type %#x from a %s, want %#x from %s", s.name, e.Hex, e.Type, e.From, s.typ, s.from)
 			}
 		}
 	}
 }
 
-func readByTable(rows []row, b []byte) (fields map[string]any, groups []string, err error) {
-	fields = map[string]any{}
+func readByTable(rows []row, b []byte) (map[string]any, error) {
+	fields := map[string]any{}
 	number := func(n int) (v uint64) {
 		for _, c := range b[:min(n, len(b))] {
 			v = v<<8 | uint64(c)
@@ -234,7 +230,6 @@ func readByTable(rows []row, b []byte) (fields map[string]any, groups []string, 
 		return p
 	}
 	for _, r := range rows {
-		from := b
 		switch r.typ {
 		case "u8", "u16", "u32", "u64":
 			bits, _ := strconv.Atoi(r.typ[1:])
@@ -256,16 +251,13 @@ func readByTable(rows []row, b []byte) (fields map[string]any, groups []string, 
 		case "rest":
 			fields[r.name] = hex.EncodeToString(take(uint64(len(b))))
 		default:
-			return nil, nil, fmt.Errorf("field %s: no type %q in the notation", r.name, r.typ)
-		}
-		if n := len(from) - len(b); n > 0 {
-			groups = append(groups, hex.EncodeToString(from[:n]))
+			return nil, fmt.Errorf("field %s: no type %q in the notation", r.name, r.typ)
 		}
 	}
 	if len(b) > 0 {
-		return nil, nil, fmt.Errorf("%d bytes behind the last field", len(b))
+		return nil, fmt.Errorf("%d bytes behind the last field", len(b))
 	}
-	return fields, groups, nil
+	return fields, nil
 }
 
 func TestDocumentListsEveryCode(t *testing.T) {
@@ -335,35 +327,20 @@ func TestDocumentListsTheLimits(t *testing.T) {
 	}
 }
 
-// vector is an example for the tests of clients in other languages.
-type vector struct {
-	Frame string         `json:"frame"`
-	Type  Type           `json:"type"`
-	From  string         `json:"from"`
-	Value map[string]any `json:"value"`
-	Hex   string         `json:"hex"`
-}
-
-func TestVectorsAreTheDocuments(t *testing.T) {
-	frames, _ := sections(t)
-	var vectors []vector
-	for _, s := range frames {
-		for _, e := range s.examples {
-			vectors = append(vectors, vector{s.name, s.typ, strings.TrimSuffix(s.from, "s"), e.values, hex.EncodeToString(e.msg)})
-		}
+func TestDocumentsExampleIsAVector(t *testing.T) {
+	lines := readDocument(t)
+	at := slices.Index(lines, "```frame")
+	if at < 0 {
+		t.Fatal("the document has no example")
 	}
-	want, err := json.MarshalIndent(vectors, "", "  ")
-	if err != nil {
+	var values map[string]any
+	if err := json.Unmarshal([]byte(lines[at+1]), &values); err != nil {
 		t.Fatal(err)
 	}
-	want = append(want, '\n')
-	if *update {
-		if err := os.WriteFile(vectorsPath, want, 0o644); err != nil {
-			t.Fatal(err)
-		}
+	isSame := func(e example) bool {
+		return e.Hex == strings.ReplaceAll(lines[at+2], " ", "") && fmt.Sprint(e.Values) == fmt.Sprint(values)
 	}
-	have, err := os.ReadFile(vectorsPath)
-	if err != nil || !bytes.Equal(have, want) {
-		t.Errorf("%s is not what the document says (%v): go test ./wire -run Vectors -update", vectorsPath, err)
+	if !slices.ContainsFunc(readExamples(t)["join"], isSame) {
+		t.Errorf("%s lacks the document's example", vectorsPath)
 	}
 }
