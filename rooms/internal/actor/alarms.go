@@ -40,9 +40,9 @@ func (r *Room) SetAlarm(name string, at time.Time) error {
 		return nil
 	}
 	due := deadline.NotBefore(at, r.now)
-	if lag := r.clockLag(); lag > 0 && at.Sub(r.Now()) <= maxClockLag { // a distant alarm keeps its date
+	if lag := r.outages().clockLag(); lag > 0 && at.Sub(r.Now()) <= maxClockLag { // a distant alarm keeps its date
 		due = deadline.NotBefore(at.Add(lag), r.now)
-		r.noteTimerSet(name, due)
+		r.outages().noteTimerSet(name, due)
 	}
 	_, err := effectPart{r}.issue(effect.Effect{Kind: effect.Alarm, To: name, N: uint64(due.UnixNano())})
 	return err

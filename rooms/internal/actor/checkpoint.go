@@ -161,7 +161,6 @@ func (r *Room) fill(s *saved) {
 		Closed: r.ending.on, Reason: r.closeReason(), Seats: r.seats(), Stopped: r.stopped, Remains: r.remains,
 		Timers: r.timers, Kicked: r.kicked, Departed: r.departed, Answers: r.responses.all(),
 	}
-	r.eachPart(usedParts, func(p part) { p.save(s) })
 	s.Rand, _ = r.source.AppendBinary(s.Rand) // never fails
 	for _, p := range r.poison {
 		s.Poison = append(s.Poison, savedPoison{Member: p.Member, Instance: p.Instance[:], N: p.N})
@@ -169,7 +168,7 @@ func (r *Room) fill(s *saved) {
 	if r.cfg.Kind.Durability.Journaled() {
 		r.saveLive(s)
 	}
-	r.savePresence(s)
+	r.eachPart(usedParts, func(p part) { p.save(s) })
 }
 
 // savedLog returns the last n messages of the resume log.
@@ -240,7 +239,6 @@ func (r *Room) restore(body []byte) error {
 	if t := r.cfg.actions.cooldowns; t != nil {
 		t.Restored(s.Epoch)
 	}
-	r.restorePresence(s)
 	err = r.restoreLive(s)
 	r.eachPart(allParts, func(p part) {
 		if err == nil {

@@ -82,7 +82,7 @@ func (r *Room) Rest(now time.Time, rests bool) {
 	}
 	r.rests = rests
 	if !rests && r.game.ticker != nil && r.outage == nil {
-		r.setHold(hold{Phase: outage.Running, omitsTicks: true})
+		r.outages().setHold(hold{Phase: outage.Running, omitsTicks: true})
 	}
 }
 

@@ -157,7 +157,7 @@ func (r *Room) probe(m *member, t *roundTrip) {
 // Echo handles a client's response to a probe.
 func (r *Room) Echo(now time.Time, p Port, w peer.Who, nonce uint32) {
 	m, l := r.holder(now, p, w), r.lag
-	r.noteEcho(m, nonce)
+	r.outages().noteEcho(m, nonce)
 	r.noteAlive(m)
 	if m == nil || l == nil {
 		return

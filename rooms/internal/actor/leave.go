@@ -83,7 +83,7 @@ func (r *Room) leave(m *member, n wire.Input, poisoned bool) {
 
 // expire removes the members whose grace period has expired.
 func (r *Room) expire() {
-	if r.holdsTimers() {
+	if r.outages().holdsTimers() {
 		return
 	}
 	for r.runs() && r.away.first != nil && !r.away.next(r.cfg.Kind.Grace).After(r.now) {
@@ -105,7 +105,7 @@ func (r *Room) Detach(now time.Time, p Port, w peer.Who) {
 		return
 	}
 	if m := r.members[w.Member]; m.heldBy(p, w) {
-		r.releaseInputsOf(m) // which may remove it
+		r.outages().releaseInputsOf(m) // which may remove it
 	}
 	if m := r.members[w.Member]; m.heldBy(p, w) && r.failure == nil {
 		r.record(Entry{Kind: EntryDrop, Members: []wire.MemberID{m.id}})
@@ -150,8 +150,8 @@ func (r *Room) drop(m *member) {
 
 func (r *Room) setAway(m *member) {
 	r.away.add(m, r.now)
-	r.stopAwaiting(m)
-	r.presenceChanged()
+	r.outages().forget(m.id)
+	r.outages().presenceChanged()
 	r.memberChanges++
 	r.share.Invalidate()
 }

@@ -90,7 +90,6 @@ func (r *Room) removeMember(m *member) {
 	r.away.remove(m)
 	m.detach()
 	r.unbind(m)
-	r.stopAwaiting(m)
 	r.forgetPoison(m.id)
 	delete(r.cfg.actions.senders, m.id)
 	r.eachPart(usedParts, func(p part) { p.forget(m.id) })

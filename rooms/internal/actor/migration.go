@@ -199,46 +199,17 @@ func (r *Room) restoreClaims(list []packedClaims) {
 func (r *Room) continueMoved(now time.Time) error {
 	r.commit.SetJournaling(r.cfg.Kind.Durability.Journaled()) // this build may have removed the journal
 	r.startClock(now)
-	if r.startsPaused() {
-		r.continuePaused()
+	if r.outages().startsPaused() {
+		r.outages().continuePaused()
 		r.resume(rooms.Start{Why: rooms.Moved})
-		r.beginWait()
+		r.outages().beginWait()
 		return r.failure
 	}
 	r.record(Entry{Kind: EntryMoved, Epoch: r.cfg.Epoch})
 	r.succeedEpoch(r.cfg.Epoch)
-	r.awaitFollowers()
+	r.outages().awaitFollowers()
 	r.resume(rooms.Start{Why: rooms.Moved})
 	return r.failure
-}
-
-// awaitFollowers starts the followTimeout. Until members follow the migration,
-// they are bound to a discardPort and count as connected.
-func (r *Room) awaitFollowers() {
-	if r.out.port(discardPort{}) != nil {
-		r.followUntil = instantOf(r.wall.Add(followTimeout))
-	}
-}
-
-// hasNotFollowed reports whether a member has yet to follow a migration.
-func (r *Room) hasNotFollowed(m *member) bool {
-	return !r.followUntil.IsZero() && m.isFollower()
-}
-
-// dropUnfollowed disconnects the members that have not followed a migration in
-// time.
-func (r *Room) dropUnfollowed() {
-	if !r.followUntil.IsZero() && !r.Waits() && r.followUntil <= instantOf(r.wall) {
-		r.endFollowing()
-	}
-}
-
-// endFollowing disconnects the remaining followers.
-func (r *Room) endFollowing() {
-	r.followUntil, r.unseen = 0, nil
-	if r.runs() {
-		r.losePort(discardPort{})
-	}
 }
 
 // ReadyToMove asks the handler whether the room is ready to migrate. left is

@@ -27,7 +27,7 @@ type keptLatest struct {
 }
 
 // withholds reports whether a message to the marked audience must not be sent now.
-func (r *Room) withholds(typ wire.Type, key uint32, to target, payload []byte) bool {
+func (r outages) withholds(typ wire.Type, key uint32, to target, payload []byte) bool {
 	if r.outage == nil || r.outage.burst == nil || typ == wire.TypeMessage {
 		return false
 	}
@@ -46,10 +46,10 @@ func (r *Room) withholds(typ wire.Type, key uint32, to target, payload []byte) b
 	return true
 }
 
-func (r *Room) beginBurst() { r.outage.burst = &burst{latest: map[string]keptLatest{}} }
+func (r outages) beginBurst() { r.outage.burst = &burst{latest: map[string]keptLatest{}} }
 
 // endBurst sends the messages that were kept.
-func (r *Room) endBurst() {
+func (r outages) endBurst() {
 	kept := slices.SortedFunc(maps.Values(r.outage.burst.latest), func(a, b keptLatest) int { return a.order - b.order })
 	r.outage.burst = nil
 	for _, l := range kept {

@@ -8,7 +8,7 @@ import "github.com/limpet-games/limpet/wire"
 // assume after each Attached that it is not, so no later instance of the room has to end this one's pause.
 
 // announcePause tells members and spectators that a pause has become noticeable, or has ended. The room is waiting.
-func (r *Room) announcePause() {
+func (r outages) announcePause() {
 	o := r.outage
 	paused := o.wait.Noticeable() && r.hasClock()
 	if paused == o.announced {
@@ -26,12 +26,12 @@ func (r *Room) announcePause() {
 }
 
 // repeatPause tells a member that has just attached of a pause that the others know of.
-func (r *Room) repeatPause(m *member) {
+func (r outages) repeatPause(m *member) {
 	if r.outage.announced {
 		r.tellPaused(m)
 	}
 }
 
-func (r *Room) tellPaused(m *member) {
+func (r outages) tellPaused(m *member) {
 	r.out.tell(m, wire.Paused{Handle: m.port.Handle, Paused: r.outage.announced}.Append(r.out.scratch[:0]))
 }

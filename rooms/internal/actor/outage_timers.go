@@ -25,7 +25,7 @@ type outageClock struct {
 	limit    instant     // the earliest Limit when the handler's current call began, or 0
 }
 
-func (r *Room) ownOutageClock() *outageClock {
+func (r outages) ownOutageClock() *outageClock {
 	if r.outageClock == nil {
 		r.outageClock = new(outageClock)
 	}
@@ -33,7 +33,7 @@ func (r *Room) ownOutageClock() *outageClock {
 }
 
 // clockLag returns how much later than the handler believes a timer is due that it sets now.
-func (r *Room) clockLag() time.Duration {
+func (r outages) clockLag() time.Duration {
 	if limit := r.nowLimit(); limit != 0 && !r.recovers() && !r.starting {
 		return max(0, r.now.Sub(limit.time()))
 	}
@@ -41,7 +41,7 @@ func (r *Room) clockLag() time.Duration {
 }
 
 // nowLimit returns the time at which Now stops, or 0.
-func (r *Room) nowLimit() (limit instant) {
+func (r outages) nowLimit() (limit instant) {
 	if r.outage != nil {
 		limit = r.outage.Limit
 	}
@@ -52,7 +52,7 @@ func (r *Room) nowLimit() (limit instant) {
 }
 
 // noteTimerSet records a timer or alarm if it is late.
-func (r *Room) noteTimerSet(name string, due time.Time) {
+func (r outages) noteTimerSet(name string, due time.Time) {
 	lag := r.clockLag()
 	if lag == 0 {
 		return

@@ -46,6 +46,9 @@ type part interface {
 // eachPart calls f for the parts that the room uses, or for all of them. It is the
 // only list of parts. A part may rely on those before it having had their turn.
 func (r *Room) eachPart(all bool, f func(part)) {
+	if all || r.cfg.HidesOutages || r.outage != nil || !r.followUntil.IsZero() {
+		f(outages{r})
+	}
 	if all || r.effects != nil {
 		f(effectPart{r})
 	}

@@ -114,7 +114,7 @@ func (p replayer) run() error {
 	s.closed, s.older = false, false
 	s.replay.Finish()
 	if !r.from.Offline {
-		r.runReserved()
+		r.outages().runReserved()
 	}
 	return nil
 }

@@ -61,7 +61,7 @@ func (r *Room) Paced() bool {
 
 // ticksRun reports whether the room has ticks, and is running them.
 func (r *Room) ticksRun() bool {
-	return r.game.ticker != nil && r.runs() && !r.holdsTicks() && !r.rests
+	return r.game.ticker != nil && r.runs() && !r.outages().holdsTicks() && !r.rests
 }
 
 // Ticks reports whether the handler has ticks.
@@ -89,17 +89,15 @@ func (r *Room) Tick(now time.Time) {
 	if !r.beginEvent(now) {
 		return
 	}
-	r.advanceWait()
-	r.dropUnfollowed()
 	r.eachPart(usedParts, part.tick)
 	if r.rests && r.alarmDue() {
 		r.Rest(now, false)
 	}
-	if r.holdsTicks() || r.rests {
+	if r.outages().holdsTicks() || r.rests {
 		return
 	}
 	r.advanceCooldowns()
-	r.pulse()
+	r.outages().pulse()
 	if r.commit.Journaling() {
 		r.tickRecorded()
 		return

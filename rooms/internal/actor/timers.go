@@ -37,7 +37,7 @@ func (r *Room) SetTimer(name string, d time.Duration) {
 	}
 	due := r.now.Add(max(d, 0))
 	r.addTimer(timer{Name: name, Due: due.UnixNano()})
-	r.noteTimerSet(name, due)
+	r.outages().noteTimerSet(name, due)
 }
 
 func (r *Room) addTimer(t timer) {
@@ -78,7 +78,7 @@ func (r *Room) stopTimer(name string) {
 // runTimers runs the timers that are due, but not those set in the meantime.
 // Otherwise a timer that resets itself with no delay would block the room.
 func (r *Room) runTimers() {
-	if r.holdsTimers() {
+	if r.outages().holdsTimers() {
 		return
 	}
 	now := r.now.UnixNano()
