@@ -15,6 +15,19 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
+// A scheduled save has one path. checkpoint asks package saving whether one is due; startSave encodes the room and hands that
+// to the store; and saved, or settleResult for what travels in the journal, ends it in confirmSave. Only the encoding has
+// three forms: see encodeSave.
+
+// saveForm is the form in which a save reaches the store.
+type saveForm uint8
+
+const (
+	asCheckpoint saveForm = iota // whole
+	asDelta                      // as entries that the writer appends
+	asResult                     // as the entries that a journaled room writes anyway
+)
+
 // checkpointState is the state of an instance's checkpoints. The loop owns it.
 type checkpointState struct {
 	saving.Schedule
@@ -26,6 +39,7 @@ type checkpointState struct {
 
 	base          saving.Base
 	form          saveForm // of the latest
+	becomesBase   bool     // the latest is whole, and changes may follow it once it is stored
 	compression   compression
 	afterFailover bool // constant: postponeFirstSave has postponed the first
 }
@@ -45,70 +59,91 @@ func (r *room) checkpoint(now time.Time) {
 	}
 	f.Repeats = repeats
 	if at, why := r.save.Next(now, f, r.host.budget.get()); why != saving.None && !at.After(now) {
-		r.submitCheckpoint(now, f, why)
+		r.startSave(now, f, why)
 	}
 }
 
-// submitCheckpoint encodes the room, and submits it to the writer. It never waits for the store.
-func (r *room) submitCheckpoint(now time.Time, f saving.Facts, why saving.Reason) {
+// startSave encodes the room, and submits that. It never waits for the store.
+func (r *room) startSave(now time.Time, f saving.Facts, why saving.Reason) {
 	r.checkSubmission()
 	fault.Point("save.before-encode")
 	r.rejournal()
-	if r.saveChanges(now, f, why) {
-		return
-	}
 	sub := takeSubmission(r)
 	sub.later = f.MayGather(why)
-	aside := false
+	if err := r.encodeSave(now, why, sub); err != nil {
+		sub.giveBack()
+		r.checkpointRefused(now, err)
+		return
+	}
+	fault.Point("save.encoded")
+	r.save.Submitted(why, f.Waiter)
+	r.metrics.checkpoints[why].Inc()
+	switch {
+	case r.save.form == asResult:
+		sub.giveBack()
+		r.writeJournal()
+		r.settleResult(now)
+	case sub.sealsAside:
+		r.host.table.running.Go(sub.sealAndSubmit)
+	default:
+		sub.submit()
+	}
+}
+
+// encodeSave encodes only the room's changes if the store can build on what it has, and otherwise the whole room.
+func (r *room) encodeSave(now time.Time, why saving.Reason, sub *submission) error {
+	switch {
+	case !r.mayBuildOnBase(now):
+	case r.actor.HasDeltas():
+		if fits, err := r.encodeDelta(now, sub); fits || err != nil {
+			return err
+		}
+	case r.journalKeepsUp() && r.actor.RecordsResults() && (why == saving.Periodic || why == saving.Repeat):
+		return r.encodeResult(now, why)
+	}
+	return r.encodeWhole(now, sub)
+}
+
+// encodeWhole puts a checkpoint into sub.
+func (r *room) encodeWhole(now time.Time, sub *submission) error {
 	_, err := r.actor.EncodeFor(func(body []byte, cut actor.CheckpointMark) (err error) {
 		if !r.journaled() && r.save.base.TryDeltas(len(body)) {
 			if cut, err = r.actor.StartDeltas(body, cut); err != nil {
 				return err
 			}
 		}
-		r.noteEncoded(now, body, cut)
+		r.noteCheckpoint(now, body, cut)
 		sub.rest = r.newCheckpoint(now, r.claim, body, cut)
-		r.save.form = asBase
-		aside = len(body) >= sealAside && len(*sub.rest.state) <= snapshot.MaxState
-		if aside {
+		r.save.becomesBase = true
+		if sub.sealsAside = len(body) >= sealAside && len(*sub.rest.state) <= snapshot.MaxState; sub.sealsAside {
 			return nil
 		}
 		return r.sealSmall(sub)
 	})
-	if err != nil {
-		sub.giveBack()
-		r.checkpointRefused(now, err)
-		return
-	}
-	r.noteSubmitted(f, why)
-	if aside {
-		r.host.table.running.Go(sub.sealAndSubmit)
-	} else {
-		sub.submit()
-	}
+	return err
 }
 
-// noteEncoded records that the next result from the store is for this encoding of the room.
-func (r *room) noteEncoded(now time.Time, body []byte, cut actor.CheckpointMark) {
-	r.save.cut, r.save.form = cut, asCheckpoint
-	r.save.Encoded(now, len(body), r.saveInterval())
+// noteEncoded records that the next result from the store is for this encoding of a room of the given size.
+func (r *room) noteEncoded(now time.Time, form saveForm, size int, cut actor.CheckpointMark) {
+	r.save.cut, r.save.form, r.save.becomesBase = cut, form, false
+	r.save.Encoded(now, size, r.saveInterval())
+}
+
+// noteCheckpoint is noteEncoded for a checkpoint, which replaces the journal.
+func (r *room) noteCheckpoint(now time.Time, body []byte, cut actor.CheckpointMark) {
+	r.noteEncoded(now, asCheckpoint, len(body), cut)
 	r.journal.entries, r.journal.bytes = 0, 0
 }
 
 // encode creates the next checkpoint under the given claim.
 func (r *room) encode(now time.Time, c snapshot.Claim) (req snapshot.SaveRequest, err error) {
 	_, err = r.actor.EncodeFor(func(body []byte, cut actor.CheckpointMark) (err error) {
-		r.noteEncoded(now, body, cut)
-		req, err = r.seal(now, c, body, cut)
+		r.noteCheckpoint(now, body, cut)
+		u := r.newCheckpoint(now, c, body, cut)
+		req, err = u.seal(nil)
 		return err
 	})
 	return req, err
-}
-
-// seal creates a checkpoint from an encoded room.
-func (r *room) seal(now time.Time, c snapshot.Claim, body []byte, cut actor.CheckpointMark) (snapshot.SaveRequest, error) {
-	u := r.newCheckpoint(now, c, body, cut)
-	return u.seal(nil)
 }
 
 // saved handles the writer's result. An error ends the instance.
@@ -153,7 +188,7 @@ func (r *room) confirmSave(now time.Time, why saving.Reason) {
 	}
 	s.safeAt = r.host.rewrites.Uptime() + rewrite.Window
 	fault.Point("save.before-ack")
-	if s.form == asBase {
+	if s.becomesBase {
 		s.base.Stored(now.Sub(r.began), int(r.calls.cost.stored.Load()), s.cut.StateVersion())
 	}
 	if s.form != asResult {

@@ -85,12 +85,13 @@ func (u *unsealed) seal(b []byte) (snapshot.SaveRequest, error) {
 
 // submission is a checkpoint in flight. Its memory is reused once the writer has responded.
 type submission struct {
-	room  *room
-	later bool // it may wait to be batched with other rooms'
-	rest  unsealed
-	req   snapshot.SaveRequest
-	data  []byte                            // of the request
-	done  func(snapshot.SaveRequest, error) // s.answered, allocated once
+	room       *room
+	later      bool // it may wait to be batched with other rooms'
+	sealsAside bool // see sealAside
+	rest       unsealed
+	req        snapshot.SaveRequest
+	data       []byte                            // of the request
+	done       func(snapshot.SaveRequest, error) // s.answered, allocated once
 }
 
 // keepSubmitted is the largest submission that is returned to a pool.
@@ -139,7 +140,7 @@ func (s *submission) sealAndSubmit() {
 }
 
 func (s *submission) giveBack() {
-	s.room, s.rest, s.req = nil, unsealed{}, snapshot.SaveRequest{}
+	s.room, s.rest, s.req, s.sealsAside = nil, unsealed{}, snapshot.SaveRequest{}, false
 	if s.data = s.data[:0]; cap(s.data) <= keepSubmitted {
 		submissions.Put(s)
 	}
