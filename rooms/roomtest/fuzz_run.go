@@ -48,10 +48,11 @@ type run struct {
 		since time.Time
 	}
 
-	script  script // the steps so far
-	failure *failure
-	work    int // roughly, in tens of microseconds
-	events  atomic.Int64
+	script    script // the steps so far
+	failure   *failure
+	work      int // roughly, in tens of microseconds
+	events    atomic.Int64
+	inHandler atomic.Bool
 }
 
 // membership identifies a player in a script.
@@ -94,10 +95,13 @@ func (g *fuzzer) play(r *run, next func() (step, bool)) *run {
 		}
 		r.rest()
 	}()
-	if finishes(done, &r.events) {
+	if r.finishes(done) {
 		return r
 	}
 	hung := &run{failure: &failure{text: "a call of the handler does not return; a host would stop it after one second", hung: true}}
+	if !r.inHandler.Load() {
+		hung.failure.text = "a function of the game or of its test does not return"
+	}
 	if s := progress.Load(); s != nil {
 		hung.script = *s
 	}
@@ -130,7 +134,7 @@ func (s script) steps() func() (step, bool) {
 func (r *run) begin() {
 	r.checks = checks{run: r, stops: map[*Room]*stop{}, sizes: map[*Room]*size{}, initial: map[*Room]map[string]any{}}
 	r.w = newWorld(r)
-	r.w.observer = &r.checks
+	r.w.observer, r.w.inHandler = &r.checks, &r.inHandler
 	if r.w.serve(r.Kinds); r.Setup != nil {
 		r.Setup(r.w)
 	}

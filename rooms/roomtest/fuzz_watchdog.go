@@ -2,7 +2,6 @@ package roomtest
 
 import (
 	"runtime/metrics"
-	"sync/atomic"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/sys/process"
@@ -11,28 +10,35 @@ import (
 const (
 	watchInterval = 100 * time.Millisecond
 	hungAfter     = 3 * time.Second
+	// stuckAfter replaces hungAfter between calls of the handler, where the checks of a large state may take seconds.
+	stuckAfter = time.Minute
 )
 
-// finishes waits until done is closed. It returns false if events stops growing for hungAfter. That counts only CPU time,
+// finishes waits until done is closed. It returns false if r.events stops growing for too long. That counts only CPU time,
 // and time in which nothing wants to run, so a busy machine is no hang.
-func finishes(done <-chan struct{}, events *atomic.Int64) bool {
+func (r *run) finishes(done <-chan struct{}) bool {
 	watch := time.NewTicker(watchInterval)
 	defer watch.Stop()
 	seen, used := int64(-1), time.Duration(0)
-	for stuck := time.Duration(0); stuck < hungAfter; {
+	for stuck, inHandler := time.Duration(0), time.Duration(0); inHandler < hungAfter && stuck < stuckAfter; {
 		select {
 		case <-done:
 			return true
 		case <-watch.C:
 		}
 		before := used
-		switch used = process.CPUTime(); {
-		case events.Load() != seen:
-			seen, stuck = events.Load(), 0
-		case runsAlone():
-			stuck += watchInterval
+		used = process.CPUTime()
+		passed := min(used-before, watchInterval)
+		if runsAlone() {
+			passed = watchInterval
+		}
+		switch {
+		case r.events.Load() != seen:
+			seen, stuck, inHandler = r.events.Load(), 0, 0
+		case r.inHandler.Load():
+			inHandler += passed
 		default:
-			stuck += min(used-before, watchInterval)
+			stuck += passed
 		}
 	}
 	return false

@@ -177,6 +177,7 @@ func (rt *Room) startWith(settings []byte) error {
 	for i := range rt.gateways {
 		rt.gateways[i] = &gateway{rt: rt, handle: wire.Handle(i + 1)}
 	}
+	rt.stall.running = rt.w.inHandler
 	cfg := actor.Config{
 		Kind: new(rt.kind), Room: rt.id(), Host: "test", Seed: rt.seed(), Request: rt.request, Creator: rt.creator, Access: rt.access,
 		Incarnation: rt.incarnation, Epoch: rt.epoch, Labels: rt.labels, Calls: &rt.stall, Poisoned: rt.poisoned,

@@ -1,6 +1,7 @@
 package roomtest
 
 import (
+	"sync/atomic"
 	"time"
 
 	"github.com/limpet-games/limpet/rooms/internal/actor"
@@ -14,13 +15,23 @@ type stall struct {
 	next    time.Duration // duration of the next call
 	current time.Duration // duration of the current call
 	late    time.Duration // total duration of the calls since the last event
+
+	running *atomic.Bool // tells the watchdog of Fuzz that a call has not ended; nil in other tests
 }
 
 // Begin starts a call.
-func (s *stall) Begin() { s.current, s.next = s.next, 0 }
+func (s *stall) Begin() {
+	s.current, s.next = s.next, 0
+	if s.running != nil {
+		s.running.Store(true)
+	}
+}
 
 // End ends a call, and reports whether it finished in time.
 func (s *stall) End() bool {
+	if s.running != nil {
+		s.running.Store(false)
+	}
 	took := s.current
 	s.current = 0
 	s.late += min(took, callTimeout)

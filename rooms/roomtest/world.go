@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
@@ -33,7 +34,8 @@ type World struct {
 	net    network
 
 	observer       observer
-	exposesCrashes bool // rooms do not wait for their players after a crash; for tests of Fuzz
+	inHandler      *atomic.Bool // see stall.running
+	exposesCrashes bool         // rooms do not wait for their players after a crash; for tests of Fuzz
 
 	lookups sync.Mutex // Kind.Admit may call Lookup from several goroutines
 
