@@ -54,8 +54,8 @@ type Request struct {
 	Scope    Scope         // hosts before 0.11.0 ignore it
 
 	// Repeatable, User and Reclaim are for matchmaking too; hosts before 0.12.0 ignore them. Repeatable requests with the
-	// same Member get the same room. A request with Reclaim fails with wire.CodeAlreadyMember if User is likely to have a
-	// seat in a room that qualifies: see Resolver.FindSeats.
+	// same Member get the same room. A request with Reclaim fails if User is likely to have a seat already: see
+	// MayHaveSeat.
 	Repeatable bool
 	User       string
 	Reclaim    bool

@@ -65,6 +65,10 @@ func (x *matchmaker) findEarlier(ctx context.Context, req *Request) (at Location
 // errMayHaveSeat is the response to a request with Reclaim whose caller should use Resolver.FindSeats.
 var errMayHaveSeat = wire.Refuse(wire.CodeAlreadyMember, "the user may have a seat already")
 
+// MayHaveSeat reports whether e says that the user of a request with Reclaim is likely to have a seat in a room that
+// qualifies. [Resolver.FindSeats] finds it.
+func (r *Request) MayHaveSeat(e *wire.Error) bool { return r.Reclaim && e.Code == errMayHaveSeat.Code }
+
 // mayHaveSeat reports whether the request's user is likely to have a seat. It asks the hosts that list the user as away,
 // and the one to which it has sent the user last, which may not have noticed yet that the connection is dead.
 func (x *matchmaker) mayHaveSeat(ctx context.Context, k *openKey, req *Request) bool {

@@ -82,8 +82,8 @@ var resultsByReason = map[reason.Code]Result{
 	reason.NoSeat: NoSeat, reason.CreatorFirst: CreatorFirst, reason.SameClient: Rejected,
 }
 
-// ResultOf names the error with which another node has responded to the step.
-func (s *Step) ResultOf(e *wire.Error, why reason.Code) Result {
+// ResultOf names the error with which another node has responded to a step.
+func ResultOf(e *wire.Error, why reason.Code) Result {
 	if result, known := resultsByReason[why]; known {
 		return result
 	}
@@ -92,8 +92,6 @@ func (s *Step) ResultOf(e *wire.Error, why reason.Code) Result {
 		return NotThere
 	case e.Code == wire.CodeGraceOver, e.Code == wire.CodeReplaced:
 		return MembershipLost
-	case e.Code == wire.CodeAlreadyMember && s.Lookup.Reclaim: // see directory.Request
-		return MayHaveSeat
 	}
 	return Rejected
 }

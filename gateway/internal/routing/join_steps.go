@@ -40,7 +40,7 @@ func (q *Request) followPlan() *wire.Error {
 		case join.Attach:
 			outcome = q.attach(ctx, &step)
 		case join.AwaitSent:
-			outcome = q.await(ctx, &step, q.sent)
+			outcome = q.await(ctx, q.sent)
 		case join.Pause:
 			retry.Sleep(ctx, step.Backoff.Delay(step.Round))
 			outcome = join.Outcome{}
@@ -65,7 +65,7 @@ func (q *Request) awaitPlace() join.Outcome {
 }
 
 // failure returns the outcome of a step that has failed. Only a *wire.Error is a response.
-func failure(step *join.Step, err error, why reason.Code) join.Outcome {
+func failure(err error, why reason.Code) join.Outcome {
 	o := join.Outcome{Err: wire.CodeOf(err)}
 	_, responded := errors.AsType[*wire.Error](err)
 	switch {
@@ -76,7 +76,7 @@ func failure(step *join.Step, err error, why reason.Code) join.Outcome {
 	case errors.Is(err, errLinkBroke), !responded:
 		o.Result = join.Unanswered
 	default:
-		o.Result = step.ResultOf(o.Err, why)
+		o.Result = join.ResultOf(o.Err, why)
 	}
 	return o
 }
@@ -120,7 +120,7 @@ func (q *Request) checkKind(ctx context.Context, step *join.Step) join.Outcome {
 		case perUser:
 			return join.Outcome{Result: join.PerUser}
 		case err != nil:
-			return failure(step, err, reason.None)
+			return failure(err, reason.None)
 		}
 	}
 	return join.Outcome{Result: join.Succeeded}
@@ -134,7 +134,10 @@ func (q *Request) locate(ctx context.Context, step *join.Step) join.Outcome {
 	var err error
 	if q.room, err = rt.cfg.Directory.Resolve(ctx, lookup); err != nil {
 		e := wire.CodeOf(err) // the directory has made its own retries
-		return join.Outcome{Result: step.ResultOf(e, reason.None), Err: e, Ended: lookup.After}
+		if lookup.MayHaveSeat(e) {
+			return join.Outcome{Result: join.MayHaveSeat, Err: e, Ended: lookup.After}
+		}
+		return join.Outcome{Result: join.ResultOf(e, reason.None), Err: e, Ended: lookup.After}
 	}
 	if q.host, err = rt.hosts.dial(ctx, q.room); err != nil {
 		return join.Outcome{Result: join.Unreachable, Err: wire.CodeOf(err), At: q.room, Ended: lookup.After}
@@ -166,25 +169,25 @@ func (q *Request) attach(ctx context.Context, step *join.Step) join.Outcome {
 		}
 	}
 	if err != nil {
-		return q.attachFailed(step, err, reason.None)
+		return q.attachFailed(err, reason.None)
 	}
-	return q.await(ctx, step, j)
+	return q.await(ctx, j)
 }
 
 // await waits for the host's response to a join.
-func (q *Request) await(ctx context.Context, step *join.Step, j *pendingJoin) join.Outcome {
+func (q *Request) await(ctx context.Context, j *pendingJoin) join.Outcome {
 	s := j.session
 	select {
 	case e := <-j.answer:
 		if e != nil {
 			q.Client.removeSession(s)
-			o := q.attachFailed(step, e, j.reason)
+			o := q.attachFailed(e, j.reason)
 			q.transfer, o.Offered = j.transfer, j.offered
 			return o
 		}
 	case <-ctx.Done():
 		if attached := s.abandon(j.answer); !attached {
-			return failure(step, ctx.Err(), reason.None)
+			return failure(ctx.Err(), reason.None)
 		}
 	}
 	q.Client.countSession(s, q)
@@ -192,8 +195,8 @@ func (q *Request) await(ctx context.Context, step *join.Step, j *pendingJoin) jo
 }
 
 // attachFailed is like failure, and keeps other requests from a location that has proved wrong.
-func (q *Request) attachFailed(step *join.Step, err error, why reason.Code) join.Outcome {
-	o := failure(step, err, why)
+func (q *Request) attachFailed(err error, why reason.Code) join.Outcome {
+	o := failure(err, why)
 	if o.Result == join.NotThere || o.Result == join.RoomLeft {
 		q.router.cfg.Directory.Forget(q.room.Room, q.room.Epoch)
 	}
