@@ -2,6 +2,7 @@ package keyring
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -138,5 +139,31 @@ func TestSecretSavedWithAMark(t *testing.T) {
 	marked := textfile.Mark + oldSecret + "\n"
 	if !bytes.Equal(read(marked).First().Gossip, before(marked).Gossip) {
 		t.Error("nodes of earlier releases with the same file are not spoken to")
+	}
+}
+
+// Identities and signatures that are stored derive from these keys, so a file must give the same ones in every release.
+func TestKeysOfSavedFilesArePinned(t *testing.T) {
+	wide := func(mark, form string) string {
+		for _, c := range oldSecret + "\r\n" {
+			mark += fmt.Sprintf(form, c)
+		}
+		return mark
+	}
+	const clean, marked = "88acdf47 a3809f9d95c7d68b", "88acdf47 9d9d31e40b7051e7"
+	for _, c := range []struct{ name, file, want string }{
+		{"clean", oldSecret + "\n", clean},
+		{"UTF-8 with a mark", textfile.Mark + oldSecret + "\r\n", marked},
+		{"UTF-16", wide("\xff\xfe", "%c\x00"), clean},
+		{"UTF-16, big end", wide("\xfe\xff", "\x00%c"), clean},
+		{"random bytes that begin like UTF-16", "\xff\xfe\x91\x07\xc3\x00\x5a\xe1\x33\x8b\x7f\xd2\x19\x64\xaa\x41\xbe\x52", "6afbc389 74d638d677859452"},
+	} {
+		k, err := Open(keyFile(t, c.file), zerolog.Nop())
+		if err != nil {
+			t.Fatalf("%s: %v", c.name, err)
+		}
+		if got := fmt.Sprintf("%s %x", k.First().ID, k.First().Token[:8]); got != c.want {
+			t.Errorf("%s: %s, want %s", c.name, got, c.want)
+		}
 	}
 }

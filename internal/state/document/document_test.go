@@ -123,3 +123,30 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+// Exported files and stored changes have revisions, so these bytes must stay the same in every release.
+func TestEncodingIsPinned(t *testing.T) {
+	doc := parse(t, `{"\uff5e": 1, "😀": 2, "b": [[], {}, null, true, -0, 1.50E+3, 18446744073709551616],
+		"a": "<&>\u2028\u2029\u007f\b\f\n\r\t\u0001\"\\\/\u00e9\ufffd"}`).(map[string]any)
+	doc["nil"], doc["part"] = []any{[]any(nil), map[string]any(nil)}, Encoded(`{"z":"\u2028","a":1.0}`)
+	const want = `{"a":"<&>\u2028\u2029` + "\x7f" + `\b\f\n\r\t\u0001\"\\/é` + "\ufffd" + `","b":[[],{},null,true,-0,1.50E+3,18446744073709551616],` +
+		`"nil":[null,null],"part":{"z":"\u2028","a":1.0},"～":1,"😀":2}`
+	if got := Encode(doc); string(got) != want || Revision(got) != "06f2ac1043fe6ad6410ff725" {
+		t.Errorf("revision %s of\n%s, want\n%s", Revision(got), got, want)
+	}
+}
+
+func BenchmarkDocument(b *testing.B) {
+	text := []byte("[" + strings.Repeat(`{"Gold":1234,"Items":["axe","bow"],"Name":"Ann Lee","Pos":{"X":1.5,"Y":-2}},`, 10000) + "null]")
+	doc, _ := Parse(text)
+	b.Run("Parse", func(b *testing.B) {
+		for b.Loop() {
+			_, _ = Parse(text)
+		}
+	})
+	b.Run("Encode", func(b *testing.B) {
+		for b.Loop() {
+			Encode(doc)
+		}
+	})
+}
