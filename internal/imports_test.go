@@ -145,8 +145,9 @@ var only = map[string][]string{
 	"gateway/internal/routing": {
 		"gateway/internal/...", "directory", "wire/...", "internal/cluster/...", "internal/reason", "internal/sys/...", "internal/userroom", otherModules,
 	},
-	"gateway/internal/lobby": {"directory", "wire", otherModules},
-	"internal/state/...":     {"internal/state/...", "internal/clientversion", "internal/sys/prefetch", "rooms"},
+	"gateway/internal/lobby":  {"directory", "wire", otherModules},
+	"internal/state/...":      {"internal/state/...", "internal/clientversion", "internal/sys/prefetch", "rooms"},
+	"internal/state/document": {otherModules},
 	"internal/ops/api": {
 		"directory", "snapshot", "wire", "internal/ops/query", "internal/cluster/history", "internal/state/schema",
 		"internal/state/document", "internal/clientversion", "internal/sys/textfile",

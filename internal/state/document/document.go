@@ -8,8 +8,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strings"
+	"io"
 	"unicode/utf8"
+
+	"github.com/go-json-experiment/json/jsontext"
 )
 
 // The keys of the objects that stand for what JSON cannot express.
@@ -21,28 +23,68 @@ const (
 	CBOR  = "$cbor"  // the output of a type's own marshaler, in base64
 )
 
-// Parse parses one JSON value. It rejects repeated keys and invalid UTF-8.
+// Parse parses one JSON value. It rejects repeated keys and invalid Unicode.
 func Parse(text []byte) (any, error) {
-	for at := 0; at < len(text); {
-		r, size := utf8.DecodeRune(text[at:])
-		if r == utf8.RuneError && size == 1 {
-			return nil, placed(text, at, errors.New("not UTF-8"))
+	d := jsontext.NewDecoder(bytes.NewBuffer(text))
+	doc, err := read(d)
+	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		if errors.Is(err, jsontext.ErrDuplicateName) {
+			syntax.Err = fmt.Errorf("key %.80q is repeated", syntax.JSONPointer.LastToken())
 		}
-		at += size
+		return nil, placed(text, int(syntax.ByteOffset), syntax.Err)
 	}
-	if !json.Valid(text) {
-		err := json.Unmarshal(text, new(json.RawMessage))
-		if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-			return nil, placed(text, int(syntax.Offset)-1, err)
+	if err != nil { // the text is blank
+		return nil, placed(text, len(text), io.ErrUnexpectedEOF)
+	}
+	if rest := bytes.TrimLeft(text[d.InputOffset():], " \t\r\n"); len(rest) > 0 {
+		return nil, placed(text, len(text)-len(rest), errors.New("text after the value"))
+	}
+	return doc, nil
+}
+
+// read reads the next value.
+func read(d *jsontext.Decoder) (any, error) {
+	token, err := d.ReadToken()
+	switch token.Kind() {
+	case '"':
+		return token.String(), nil
+	case '0':
+		return json.Number(token.String()), nil
+	case 't', 'f':
+		return token.Bool(), nil
+	case '[':
+		return readList(d)
+	case '{':
+		return readObject(d)
+	}
+	return nil, err
+}
+
+func readList(d *jsontext.Decoder) (any, error) {
+	list := []any{}
+	for d.PeekKind() != ']' {
+		v, err := read(d)
+		if err != nil {
+			return nil, err
 		}
-		return nil, err
+		list = append(list, v)
 	}
-	p := parser{text: string(text)}
-	v, err := p.value()
-	if err != nil {
-		return nil, placed(text, p.at-1, err)
+	_, err := d.ReadToken()
+	return list, err
+}
+
+func readObject(d *jsontext.Decoder) (any, error) {
+	object := map[string]any{}
+	for {
+		token, err := d.ReadToken()
+		if err != nil || token.Kind() == '}' {
+			return object, err
+		}
+		key := token.String()
+		if object[key], err = read(d); err != nil {
+			return nil, err
+		}
 	}
-	return v, nil
 }
 
 // ValueBytes is about the memory that a document takes for each of its values, apart from the text of strings.
@@ -64,93 +106,8 @@ func ParsedBytes(text []byte) int {
 	return len(text) + values*ValueBytes
 }
 
-// parser reads valid JSON. It is many times faster than the tokens of a json.Decoder, and a state may have millions of values.
-type parser struct {
-	text string
-	at   int
-}
-
-// next skips space and separators, and returns the byte that follows them.
-func (p *parser) next() byte {
-	for strings.IndexByte(",: \n\r\t", p.text[p.at]) >= 0 {
-		p.at++
-	}
-	return p.text[p.at]
-}
-
-// literals are the values that have a name.
-var literals = map[string]any{"true": true, "false": false, "null": nil}
-
-func (p *parser) value() (any, error) {
-	switch p.next() {
-	case '[':
-		return p.list()
-	case '{':
-		return p.object()
-	case '"':
-		return p.string()
-	}
-	word := p.text[p.at:]
-	if end := strings.IndexAny(word, ",]} \n\r\t"); end >= 0 {
-		word = word[:end]
-	}
-	p.at += len(word)
-	if v, isLiteral := literals[word]; isLiteral {
-		return v, nil
-	}
-	return json.Number(word), nil
-}
-
-func (p *parser) list() (any, error) {
-	list := []any{}
-	for p.at++; p.next() != ']'; {
-		v, err := p.value()
-		if err != nil {
-			return nil, err
-		}
-		list = append(list, v)
-	}
-	p.at++
-	return list, nil
-}
-
-func (p *parser) object() (any, error) {
-	object := map[string]any{}
-	for p.at++; p.next() != '}'; {
-		key, err := p.string()
-		if err != nil {
-			return nil, err
-		}
-		if _, repeated := object[key]; repeated {
-			return nil, fmt.Errorf("key %.80q is repeated", key)
-		}
-		if object[key], err = p.value(); err != nil {
-			return nil, err
-		}
-	}
-	p.at++
-	return object, nil
-}
-
-func (p *parser) string() (string, error) {
-	start, escapes := p.at, false
-	for p.at++; p.text[p.at] != '"'; p.at++ {
-		if p.text[p.at] == '\\' {
-			p.at, escapes = p.at+1, true
-		}
-	}
-	p.at++
-	quoted := p.text[start:p.at]
-	if !escapes {
-		return quoted[1 : len(quoted)-1], nil
-	}
-	var s string
-	err := json.Unmarshal([]byte(quoted), &s)
-	return s, err
-}
-
 func placed(text []byte, at int, err error) error {
-	before := text[:max(at, 0)]
+	before := text[:at]
 	column := utf8.RuneCount(before[bytes.LastIndexByte(before, '\n')+1:]) + 1
 	return &SyntaxError{bytes.Count(before, []byte("\n")) + 1, column, err}
 }

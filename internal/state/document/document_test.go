@@ -23,11 +23,15 @@ func parse(t *testing.T, text string) any {
 func TestParseNamesThePlace(t *testing.T) {
 	for text, want := range map[string]string{
 		"{\n \"é\": 1,,\n}":        "line 2, column 9: invalid character ','",
-		"{\"a\": 1,\n\"a\": 2}":    `line 2, column 3: key "a" is repeated`,
-		"{\"a\":\n\"caf\xe9\"}":    "line 2, column 5: not UTF-8",
-		`{"a": [1`:                 "line 1, column 8: unexpected end",
-		"{} {}":                    "line 1, column 4: invalid character '{' after top-level value",
-		"":                         "line 1, column 1: unexpected end",
+		"{\"a\": 1,\n\"a\": 2}":    `line 2, column 1: key "a" is repeated`,
+		"{\"a\":\n\"caf\xe9\"}":    "line 2, column 5: invalid UTF-8",
+		`{"a": [1`:                 "line 1, column 9: unexpected EOF",
+		"{} {}":                    "line 1, column 4: text after the value",
+		"":                         "line 1, column 1: unexpected EOF",
+		`["\ud83d"]`:               "line 1, column 3: invalid surrogate pair",
+		`[1,`:                      "line 1, column 4: unexpected EOF",
+		`[1,]`:                     "line 1, column 3: invalid character",
+		`{"a"}`:                    "line 1, column 5",
 		strings.Repeat("[", 20000): "exceeded max depth",
 	} {
 		if _, err := Parse([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
@@ -103,14 +107,14 @@ func TestEncodeAgreesWithPackageJSON(t *testing.T) {
 // Parse must agree with encoding/json on all that it accepts.
 func FuzzParse(f *testing.F) {
 	for _, text := range []string{
-		`0`, ` -1.5e+3 `, `true`, `null`, `"a\\\"\u00e9\ud83d\n"`, `[[],{},[false,"]"] , 1]`, "{ \"\" :\t{\"a\\\"\":null}\r\n,\"b,:\":[1,2]}",
+		`0`, ` -1.5e+3 `, `true`, `null`, `"a\\\"\u00e9\ud83d\ude00\n"`, `[[],{},[false,"]"] , 1]`, "{ \"\" :\t{\"a\\\"\":null}\r\n,\"b,:\":[1,2]}",
 	} {
 		f.Add([]byte(text))
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
 		got, err := Parse(text)
 		if err != nil {
-			if json.Valid(text) && utf8.Valid(text) && !strings.Contains(err.Error(), "is repeated") {
+			if json.Valid(text) && utf8.Valid(text) && !strings.Contains(err.Error(), "is repeated") && !strings.Contains(err.Error(), "surrogate") {
 				t.Errorf("%q: %v", text, err)
 			}
 			return
