@@ -8,15 +8,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+	"github.com/limpet-games/limpet/internal/sys/textfile"
 )
-
-// asText decodes a file that an editor or a shell has saved: as its byte-order mark says, or else as UTF-8.
-func asText(raw []byte) ([]byte, error) {
-	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), raw)
-	return text, err
-}
 
 // envEntry matches the first entry of an environment file: an assignment, whose value may have several lines, or else any line.
 // A comment after a value begins with a # that stands alone, or follows the closing quote.
@@ -64,7 +57,7 @@ func (v *service) repairGameEnv(path string) error {
 	if adopted >= 0 {
 		raw = []byte(v.adopted[adopted].text)
 	}
-	text, err := asText(raw)
+	text, err := textfile.Decode(raw)
 	if err != nil || !utf8.Valid(text) || slices.Contains(text, 0) {
 		return fmt.Errorf("%s is not text that systemd reads: save it as UTF-8", path)
 	}

@@ -132,7 +132,7 @@ func (k *keeper) importFile(game string, args []string) (cleanUp func() error, e
 func importSettings(game, path, dir string) (*imported, error) {
 	text, err := os.ReadFile(path)
 	if err == nil {
-		text, err = asText(text)
+		text, err = textfile.Decode(text)
 	}
 	if err != nil {
 		return nil, err

@@ -42,7 +42,9 @@ func typesOf(ctx context.Context, game string, s cli.Streams) (*schema.Program, 
 		if err != nil {
 			return nil, err
 		}
-		raw = textfile.Text(raw)
+		if raw, err = textfile.Text(raw); err != nil {
+			return nil, fmt.Errorf("%s: %w", game, err)
+		}
 		if !json.Valid(raw) { // the game may have printed more
 			raw = textfile.FindJSON(raw, `{"build":`)
 		}

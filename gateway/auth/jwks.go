@@ -66,7 +66,10 @@ func fetch(ctx context.Context, url string) ([]key, error) {
 	if len(raw) > maxKeySet {
 		return nil, fmt.Errorf("key set has more than %d bytes", maxKeySet)
 	}
-	return parseSet(textfile.Text(raw))
+	if raw, err = textfile.Text(raw); err != nil {
+		return nil, fmt.Errorf("key set: %w", err)
+	}
+	return parseSet(raw)
 }
 
 // verifies reports whether the key is meant for verifying signatures.

@@ -97,17 +97,25 @@ func (f KeyFile) read() ([]key, error) {
 	if f.Algorithm == HS256 {
 		return secretKeys(raw)
 	}
-	return publicKeys(textfile.Text(raw), f.Algorithm)
+	text, err := textfile.Text(raw)
+	if err != nil {
+		return nil, err
+	}
+	return publicKeys(text, f.Algorithm)
 }
 
 // secretKeys returns the HS256 keys in a file. It rejects a public key, which as a secret would let anyone sign. If the
 // file has extra bytes, such as a byte-order mark, quotes or a trailing NUL, it returns two keys, because the issuer
 // may use either the whole file or the bare secret.
 func secretKeys(raw []byte) (keys []key, err error) {
-	if block, _ := pem.Decode(textfile.Text(raw)); block != nil {
+	secret, err := textfile.Secret(raw)
+	if err != nil {
+		return nil, err
+	}
+	if text, _ := textfile.Decode(raw); bytes.Contains(text, []byte("-----BEGIN ")) {
 		return nil, errors.New("file contains PEM: HS256 needs a secret, not a key for another algorithm")
 	}
-	plain := strings.TrimSpace(strings.TrimRight(string(textfile.Secret(raw)), "\x00"))
+	plain := strings.TrimSpace(strings.TrimRight(string(secret), "\x00"))
 	if inner, ok := strings.CutPrefix(plain, `"`); ok && strings.HasSuffix(inner, `"`) {
 		plain = strings.TrimSuffix(inner, `"`)
 	}

@@ -33,7 +33,9 @@ func readStates(name string, in io.Reader) (all []fileState, err error) {
 		if text, err = io.ReadAll(io.LimitReader(in, maxExportFile+1)); len(text) > maxExportFile {
 			err = fmt.Errorf("more than %d bytes on standard input", maxExportFile)
 		}
-		text = textfile.Text(text)
+		if err == nil {
+			text, err = textfile.Text(text)
+		}
 	} else {
 		text, err = textfile.Read(name, maxExportFile)
 	}

@@ -148,9 +148,11 @@ file.addEventListener('change', () => attempt(async () => {
   if (!chosen) return;
   const bytes = new Uint8Array(await chosen.arrayBuffer());
   file.value = '';
-  const encoding = bytes[0] === 0xff || bytes[1] === 0 ? 'utf-16le' : bytes[0] === 0xfe || bytes[0] === 0 ? 'utf-16be' : 'utf-8';
+  const encoding = bytes[0] === 0xff ? 'utf-16le' : bytes[0] === 0xfe ? 'utf-16be' : 'utf-8'; // by the byte-order mark
   if (bytes[0] === 0x1f || bytes[0] === 0x53) throw new Error(`To restore from this backup, use ${command('data restore')} ${base?.room} --from FILE.`);
-  const earlier = JSON.parse(new TextDecoder(encoding, { fatal: true }).decode(bytes));
+  const json = new TextDecoder(encoding, { fatal: true }).decode(bytes);
+  if (json.includes('\0')) throw new Error(`Save ${chosen.name} as UTF-8.`);
+  const earlier = JSON.parse(json);
   if (typeof earlier?.room !== 'string') throw new Error(`${chosen.name} is not the export of a room.`);
   await offer(earlier, `From ${chosen.name}.`);
 }));

@@ -20,7 +20,9 @@ func readLines(path string) ([]string, error) {
 		return nil, err
 	}
 	if !bytes.HasPrefix(raw, []byte(textfile.Mark)) {
-		raw = textfile.Secret(raw)
+		if raw, err = textfile.Secret(raw); err != nil {
+			return nil, fmt.Errorf("%s: %w", path, err)
+		}
 	}
 	return slices.Collect(strings.Lines(string(raw))), nil
 }

@@ -48,9 +48,9 @@ func Open(path string, log zerolog.Logger) (*Keyring, error) {
 	return k, err
 }
 
-// readSecrets derives the keys of a key file. A byte-order mark is not part of a secret, but earlier releases include
-// it. To interoperate with them, sets has each secret as the file spells it, and also has the other spelling. Both are
-// accepted.
+// readSecrets derives the keys of a key file. A UTF-8 byte-order mark counts as a part of the secret, because stored
+// identities derive from such keys. sets has each secret as the file spells it, and also has the other spelling, so that
+// nodes work together whether or not their files have the mark.
 func readSecrets(path string) (sets, also []Keys, err error) {
 	lines, err := readLines(path)
 	if err != nil {
@@ -92,8 +92,8 @@ func (k *Keyring) warn() {
 		switch {
 		case secret == "":
 		case strings.HasPrefix(line, textfile.Mark):
-			k.log.Warn().Msg("--cluster-key-file has a byte-order mark, which earlier releases treat as part of the " +
-				"secret: remove it once all nodes are upgraded")
+			k.log.Warn().Msg("--cluster-key-file has a byte-order mark, which is part of the secret: keep it when you copy or " +
+				"edit the file")
 		case strings.ContainsRune(secret, 0), strings.HasPrefix(secret, `"`) && strings.HasSuffix(secret, `"`):
 			k.log.Warn().Msg("--cluster-key-file has quotes or a NUL, which are part of the secret: they must be the " +
 				"same on all nodes")

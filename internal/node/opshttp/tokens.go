@@ -88,7 +88,10 @@ func BestToken(r io.Reader, name string) (string, error) {
 	if len(raw) > maxTokenFile {
 		return "", fmt.Errorf("%s has more than %d bytes", name, maxTokenFile)
 	}
-	_, best, err := parseTokens(textfile.Text(raw), name)
+	if raw, err = textfile.Text(raw); err != nil {
+		return "", fmt.Errorf("%s: %w", name, err)
+	}
+	_, best, err := parseTokens(raw, name)
 	return best, err
 }
 
@@ -197,7 +200,7 @@ func (t *tokenSet) current() []Token {
 // find returns the entry that matches the request's bearer token. It compares in constant time.
 func (t *tokenSet) find(r *http.Request) (found Token, ok bool) {
 	given, isBearer := bearerOf(r)
-	given = strings.TrimPrefix(given, textfile.Mark) // the CLI of earlier releases sends the file's byte-order mark
+	given = strings.TrimPrefix(given, textfile.Mark) // a script that reads the token from its file sends the mark too
 	sum := sha256.Sum256([]byte(given))
 	for _, one := range t.current() {
 		if subtle.ConstantTimeCompare(sum[:], one.sum[:]) == 1 && one.Role > found.Role {

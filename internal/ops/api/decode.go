@@ -12,9 +12,11 @@ import (
 )
 
 // DecodeBody decodes the first JSON value of a request body into q, and reports whether more input follows. Unknown
-// fields are an error. It accepts UTF-8 and the encodings of Windows tools: UTF-8 with a byte-order mark, and UTF-16.
+// fields are an error. It accepts UTF-8, and what Windows tools write: UTF-8 or UTF-16 with a byte-order mark.
 func DecodeBody(body []byte, q any) (more bool, err error) {
-	body = textfile.Text(body)
+	if body, err = textfile.Text(body); err != nil {
+		return false, err
+	}
 	if !utf8.Valid(body) {
 		return false, errors.New("not UTF-8")
 	}

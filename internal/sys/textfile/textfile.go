@@ -4,14 +4,14 @@ package textfile
 
 import (
 	"bytes"
-	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"os"
-	"slices"
-	"unicode"
-	"unicode/utf16"
 	"unicode/utf8"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // Mark is the byte-order mark in UTF-8.
@@ -23,7 +23,10 @@ func Read(path string, most int) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	text := Text(raw)
+	text, err := Text(raw)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
 	if len(bytes.TrimSpace(text)) == 0 {
 		return nil, fmt.Errorf("%s is empty", path)
 	}
@@ -47,66 +50,38 @@ func Raw(path string, most int) ([]byte, error) {
 	return raw, nil
 }
 
-// Text converts text to UTF-8 with no byte-order mark or trailing NULs, and with \n or \r\n line endings. It returns
-// binary data unchanged.
-func Text(raw []byte) []byte {
-	text := bytes.TrimRight(decode(raw, unicode.MaxRune), "\x00")
+// ErrWide means that text is in UTF-16 without a byte-order mark, or in UTF-32.
+var ErrWide = errors.New("not UTF-8, nor UTF-16 with a byte-order mark: save it as UTF-8")
+
+// Decode converts text to UTF-8 as its byte-order mark says, and removes the mark. It returns other data unchanged.
+// The only error is ErrWide, for a result of which over a third is NULs, as in no text and no random secret.
+func Decode(raw []byte) ([]byte, error) {
+	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), raw)
+	if body := bytes.TrimRight(text, "\x00"); err != nil || 3*bytes.Count(body, []byte{0}) > len(body) {
+		return nil, ErrWide
+	}
+	return text, nil
+}
+
+// Text is like Decode, but also removes trailing NULs, and converts the line endings of classic Mac OS.
+func Text(raw []byte) ([]byte, error) {
+	text, err := Decode(raw)
+	text = bytes.TrimRight(text, "\x00")
 	if utf8.Valid(text) && !bytes.ContainsRune(text, '\n') {
 		text = bytes.ReplaceAll(text, []byte{'\r'}, []byte{'\n'})
 	}
-	return text
+	return text, err
 }
 
-// Secret converts a secret to UTF-8 without a byte-order mark. It returns random bytes unchanged, even if they start
-// like a byte-order mark, and also UTF-16 that is not ASCII.
-func Secret(raw []byte) []byte { return decode(raw, unicode.MaxASCII) }
-
-func decode(raw []byte, most rune) []byte {
-	if text, marked := bytes.CutPrefix(raw, []byte(Mark)); marked && utf8.Valid(text) {
-		return text
+// Secret is like Decode, but returns random bytes unchanged even if they begin like a byte-order mark. A secret counts
+// as text if it is valid UTF-8, or decodes to ASCII.
+func Secret(raw []byte) ([]byte, error) {
+	text, err := Decode(raw)
+	if !utf8.Valid(raw) && bytes.ContainsFunc(text, func(r rune) bool { return r >= utf8.RuneSelf }) {
+		return raw, nil
 	}
-	for _, order := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
-		if text, ok := decode16(raw, order, most); ok {
-			return text
-		}
-	}
-	return raw
+	return text, err
 }
 
 // IsDER reports whether raw is a key or certificate in binary DER form, as Windows exports them.
 func IsDER(raw []byte) bool { return len(raw) > 0 && raw[0] == 0x30 && !utf8.Valid(raw) }
-
-// decode16 decodes UTF-16 with runes up to most. Without a byte-order mark, almost any bytes are valid UTF-16, so the text
-// must begin with printable ASCII.
-func decode16(raw []byte, order binary.ByteOrder, most rune) (text []byte, ok bool) {
-	if len(raw) < 2 || len(raw)%2 != 0 {
-		return nil, false
-	}
-	units := make([]uint16, len(raw)/2)
-	for i := range units {
-		units[i] = order.Uint16(raw[2*i:])
-	}
-	marked := units[0] == 0xfeff
-	if marked {
-		units = units[1:]
-	}
-	runes := utf16.Decode(units)
-	if !slices.Equal(utf16.Encode(runes), units) { // it has an unpaired surrogate
-		return nil, false
-	}
-	for i, r := range runes {
-		mustBePlain := most == unicode.MaxASCII || (!marked && i < plainStart)
-		if mustBePlain && !isPlain(r) {
-			return nil, false
-		}
-		text = utf8.AppendRune(text, r)
-	}
-	return text, true
-}
-
-// plainStart is the number of characters by which UTF-16 without a byte-order mark is recognized.
-const plainStart = 4
-
-func isPlain(r rune) bool {
-	return r <= unicode.MaxASCII && (unicode.IsPrint(r) || unicode.IsSpace(r) || r == 0)
-}

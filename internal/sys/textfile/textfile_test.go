@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/rand"
 	"encoding/binary"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -26,19 +27,22 @@ func TestTextAsPeopleSaveIt(t *testing.T) {
 		"mark":            []byte(Mark + want),
 		"UTF-16":          in16(Mark+want, binary.LittleEndian),
 		"UTF-16, big end": in16(Mark+want, binary.BigEndian),
-		"UTF-16, no mark": in16(want, binary.LittleEndian),
 		"old Mac":         []byte(strings.ReplaceAll(want, "\n", "\r")),
 		"NUL":             []byte(want + "\x00"),
 	} {
-		if got := Text(raw); string(got) != want {
-			t.Errorf("%s: %q", name, got)
+		if got, err := Text(raw); err != nil || string(got) != want {
+			t.Errorf("%s: %q, %v", name, got, err)
 		}
 	}
-	if got := Secret(in16(Mark+"secret", binary.LittleEndian)); string(got) != "secret" {
+	if got, _ := Secret(in16(Mark+"secret", binary.LittleEndian)); string(got) != "secret" {
 		t.Errorf("UTF-16 secret: %q", got)
 	}
-	if got := Text(in16("plain\r\n", binary.LittleEndian)); string(got) != "plain\r\n" {
-		t.Errorf("UTF-16 without a mark: %q", got)
+	for _, raw := range [][]byte{in16(want, binary.LittleEndian), in16("secret", binary.BigEndian), []byte("\xff\xfe\x00\x00a\x00\x00\x00b\x00\x00\x00c\x00\x00\x00")} {
+		for _, decode := range []func([]byte) ([]byte, error){Text, Secret} {
+			if got, err := decode(raw); !errors.Is(err, ErrWide) {
+				t.Errorf("%q is %q, %v", raw, got, err)
+			}
+		}
 	}
 }
 
@@ -49,7 +53,7 @@ func TestBytesStay(t *testing.T) {
 			raw := make([]byte, 32)
 			rand.Read(raw)
 			copy(raw, start)
-			if got := Secret(raw); !bytes.Equal(got, raw) {
+			if got, _ := Secret(raw); !bytes.Equal(got, raw) {
 				t.Fatalf("%x became %x", raw, got)
 			}
 		}
