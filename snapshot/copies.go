@@ -10,7 +10,7 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// Copies is implemented by a Store that keeps earlier states of rooms for a limited time. Copies belong to the room's
+// Copies is the part of a [Store] that keeps earlier states of rooms for a limited time. Copies belong to the room's
 // name: they need no claim, and outlive the incarnation.
 type Copies interface {
 	// PutCopies stores copies, and deletes those that have no Data. It is idempotent, but not atomic. It also frees the
@@ -33,15 +33,6 @@ type Copy struct {
 // ErrNoCopy means that a copy has expired, was deleted, or has never existed.
 var ErrNoCopy = errors.New("no such copy of the room is kept")
 
-// CopiesOf returns s as a Copies, or nil if s keeps no copies.
-func CopiesOf(s Store) Copies {
-	if sealed, ok := s.(*sealedStore); ok && CopiesOf(sealed.Store) == nil {
-		return nil
-	}
-	c, _ := s.(Copies)
-	return c
-}
-
 // copySeal identifies a copy for sealing, as a row of a table whose name is otherwise invalid.
 func copySeal(c Copy) sealed { return rowOf(string(c.Room), "copy "+c.Key) }
 
@@ -56,17 +47,12 @@ func (s *sealedStore) PutCopies(ctx context.Context, copies []Copy) (err error) 
 			return fmt.Errorf("seal copy of %s: %w", c.Room, err)
 		}
 	}
-	return CopiesOf(s.Store).PutCopies(ctx, copies)
-}
-
-// ListCopies lists copies. Their keys are not sealed.
-func (s *sealedStore) ListCopies(ctx context.Context, rooms []wire.RoomID) ([][]Copy, error) {
-	return CopiesOf(s.Store).ListCopies(ctx, rooms)
+	return s.Store.PutCopies(ctx, copies)
 }
 
 // LoadCopy loads a copy and unseals it.
 func (s *sealedStore) LoadCopy(ctx context.Context, c Copy) ([]byte, error) {
-	data, err := CopiesOf(s.Store).LoadCopy(ctx, c)
+	data, err := s.Store.LoadCopy(ctx, c)
 	if err != nil {
 		return nil, err
 	}

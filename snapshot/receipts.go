@@ -9,9 +9,8 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// Receipts is implemented by a Store that keeps the idempotency keys of a room's commands, and their responses, for a
-// limited time. Receipts belong to the room's name: they need no claim, and outlive the incarnation. With other stores,
-// a room's older keys exist only in its host's memory.
+// Receipts is the part of a [Store] that keeps the idempotency keys of a room's commands, and their responses, for a
+// limited time. Receipts belong to the room's name: they need no claim, and outlive the incarnation.
 type Receipts interface {
 	// AddReceipts stores a batch. It is idempotent.
 	AddReceipts(ctx context.Context, room wire.RoomID, b ReceiptBatch) error
@@ -27,15 +26,6 @@ type ReceiptBatch struct {
 	Data    []byte    // not empty
 }
 
-// ReceiptsOf returns s as a Receipts, or nil if s does not store receipts.
-func ReceiptsOf(s Store) Receipts {
-	if sealed, ok := s.(*sealedStore); ok && ReceiptsOf(sealed.Store) == nil {
-		return nil
-	}
-	r, _ := s.(Receipts)
-	return r
-}
-
 // receiptsSeal identifies a batch for sealing, as a row of a table whose name is otherwise invalid.
 func receiptsSeal(room wire.RoomID, id uint64) sealed {
 	return rowOf(string(room), strconv.FormatUint(id, 10))
@@ -46,12 +36,12 @@ func (s *sealedStore) AddReceipts(ctx context.Context, room wire.RoomID, b Recei
 	if b.Data, err = s.keys.seal(receiptsSeal(room, b.ID), b.Data); err != nil {
 		return fmt.Errorf("seal receipts of %s: %w", room, err)
 	}
-	return ReceiptsOf(s.Store).AddReceipts(ctx, room, b)
+	return s.Store.AddReceipts(ctx, room, b)
 }
 
 // LoadReceipts loads batches and unseals them. It fails if any batch cannot be unsealed.
 func (s *sealedStore) LoadReceipts(ctx context.Context, room wire.RoomID, skip func(uint64) bool) ([]ReceiptBatch, error) {
-	all, err := ReceiptsOf(s.Store).LoadReceipts(ctx, room, skip)
+	all, err := s.Store.LoadReceipts(ctx, room, skip)
 	if err != nil {
 		return nil, err
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// Reminders is implemented by a Store that tracks rooms with pending work, so that hosts can activate them without a
-// client. With other stores, that work waits until the room is next activated.
+// Reminders is the part of a [Store] that tracks rooms with pending work, so that hosts can activate them without a
+// client.
 type Reminders interface {
 	// Remind stores reminders, each replacing the previous one of the same incarnation. A reminder without data keeps
 	// the stored data, unless its Version is higher. A reminder whose time is zero is deleted.
@@ -50,15 +50,6 @@ func (r Reminder) Check() error {
 	return nil
 }
 
-// RemindersOf returns s as a Reminders, or nil if s does not store reminders.
-func RemindersOf(s Store) Reminders {
-	if sealed, ok := s.(*sealedStore); ok && RemindersOf(sealed.Store) == nil {
-		return nil
-	}
-	r, _ := s.(Reminders)
-	return r
-}
-
 // Remind seals the reminders' data and stores them.
 func (s *sealedStore) Remind(ctx context.Context, rs []Reminder) error {
 	out := make([]Reminder, len(rs))
@@ -72,12 +63,12 @@ func (s *sealedStore) Remind(ctx context.Context, rs []Reminder) error {
 			return fmt.Errorf("seal reminder of %s: %w", r.Room, err)
 		}
 	}
-	return RemindersOf(s.Store).Remind(ctx, out)
+	return s.Store.Remind(ctx, out)
 }
 
 // TakeDue takes reminders and unseals their data. It omits those that cannot be unsealed, and joins their errors.
 func (s *sealedStore) TakeDue(ctx context.Context, kind string, now, then time.Time, most int) ([]Reminder, error) {
-	rs, err := RemindersOf(s.Store).TakeDue(ctx, kind, now, then, most)
+	rs, err := s.Store.TakeDue(ctx, kind, now, then, most)
 	kept := rs[:0]
 	for _, r := range rs {
 		if len(r.Data) > 0 {

@@ -296,6 +296,11 @@ func (e *HeldError) Error() string { return "room is held by " + string(e.Holder
 // are idempotent, so the caller can retry them unchanged. Results are in the order of the requests. A batch is not a
 // transaction: each room succeeds or fails independently.
 type Store interface {
+	Reminders
+	Receipts
+	Tables
+	Copies
+
 	// TakeLease starts a lease that lasts at most ttl. It returns ErrLeaseEnded if the holder was used before.
 	TakeLease(ctx context.Context, h Holder, ttl time.Duration) error
 	// RenewLease extends a lease to ttl from now, or returns ErrLeaseEnded.

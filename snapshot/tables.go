@@ -8,7 +8,7 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// Tables is implemented by a Store that also stores small cluster-wide tables, such as the ban list. Each table has a
+// Tables is the part of a [Store] that keeps small cluster-wide tables, such as the ban list. Each table has a
 // revision, which is 0 until the first change.
 type Tables interface {
 	// Table returns a table. It omits the rows if the table is still at revision known.
@@ -38,21 +38,12 @@ func CheckTable(name string, rows map[string][]byte) error {
 	return nil
 }
 
-// TablesOf returns s as a Tables, or nil if s does not store tables.
-func TablesOf(s Store) Tables {
-	if sealed, ok := s.(*sealedStore); ok && TablesOf(sealed.Store) == nil {
-		return nil
-	}
-	t, _ := s.(Tables)
-	return t
-}
-
 // rowOf identifies a row for sealing, by a name that no room can have.
 func rowOf(table, row string) sealed { return sealed{room: wire.RoomID(table + " " + row), row: true} }
 
 // Table returns a table with its rows unsealed. It omits rows that cannot be unsealed, and joins their errors.
 func (s *sealedStore) Table(ctx context.Context, name string, known uint64) (Table, error) {
-	t, err := TablesOf(s.Store).Table(ctx, name, known)
+	t, err := s.Store.Table(ctx, name, known)
 	failures := []error{err}
 	for row, data := range t.Rows {
 		opened, e := s.keys.open(rowOf(name, row), data)
@@ -79,5 +70,5 @@ func (s *sealedStore) ChangeTable(ctx context.Context, name string, from, to uin
 			return fmt.Errorf("seal row %s of table %s: %w", row, name, err)
 		}
 	}
-	return TablesOf(s.Store).ChangeTable(ctx, name, from, to, out)
+	return s.Store.ChangeTable(ctx, name, from, to, out)
 }

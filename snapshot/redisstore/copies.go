@@ -15,8 +15,6 @@ import (
 
 // A room's copies are a hash of expiring fields, like its receipts, and use the same scripts.
 
-var _ snapshot.Copies = (*Store)(nil)
-
 // deleteCopyScript is a script so that it shares the pipeline of the others, which waits for replicas.
 var deleteCopyScript = redis.NewScript("redis.call('HDEL', KEYS[1], ARGV[1]) return 'OK'")
 

@@ -24,14 +24,6 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// fullStore is a store with all optional parts.
-type fullStore interface {
-	snapshot.Store
-	snapshot.Reminders
-	snapshot.Receipts
-	snapshot.Tables
-}
-
 func noError(t *testing.T, errs ...error) {
 	t.Helper()
 	if err := errors.Join(errs...); err != nil {
@@ -103,7 +95,7 @@ func sampleStore(t *testing.T) string {
 }
 
 // observe uses a copy of the sample store as hosts would, and returns all responses.
-func observe(t *testing.T, s fullStore, now time.Time) (seen []string) {
+func observe(t *testing.T, s snapshot.Store, now time.Time) (seen []string) {
 	t.Helper()
 	ctx := wait.Context(t)
 	see := func(v any, err error) { t.Helper(); noError(t, err); seen = append(seen, fmt.Sprintf("%+v", v)) }

@@ -15,8 +15,6 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-var _ snapshot.Receipts = (*Store)(nil)
-
 var (
 	//go:embed scripts/add_receipts.lua
 	addReceiptsSource string

@@ -14,8 +14,6 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-var _ snapshot.Reminders = (*Store)(nil)
-
 // versionTTL is how long the version of a reminder is kept after its last write.
 const versionTTL = 2 * time.Hour
 

@@ -7,8 +7,6 @@ import (
 	"github.com/limpet-games/limpet/snapshot"
 )
 
-var _ snapshot.Tables = (*Store)(nil)
-
 func (s *Store) tableKeys(name string) []string {
 	return []string{"{" + s.cfg.Prefix + "}:table:" + name}
 }

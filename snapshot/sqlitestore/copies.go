@@ -30,8 +30,6 @@ const (
 	copiesExpiredAtOnce = 256
 )
 
-var _ snapshot.Copies = (*Store)(nil)
-
 // PutCopies implements [snapshot.Copies].
 func (s *Store) PutCopies(ctx context.Context, copies []snapshot.Copy) error {
 	err := s.change(ctx, func(tx *conn) error {

@@ -23,8 +23,6 @@ CREATE TABLE IF NOT EXISTS receipt_batch (
 CREATE INDEX IF NOT EXISTS receipt_batch_expires ON receipt_batch (expires);
 `
 
-var _ snapshot.Receipts = (*Store)(nil)
-
 // AddReceipts implements [snapshot.Receipts]. It also deletes the expired batches of all rooms.
 func (s *Store) AddReceipts(ctx context.Context, room wire.RoomID, b snapshot.ReceiptBatch) error {
 	err := s.change(ctx, func(tx *conn) error {

@@ -49,8 +49,6 @@ const (
 	expireTombstones = "DELETE FROM room WHERE rowid IN (SELECT rowid FROM room WHERE closed > 0 AND closed < ? LIMIT +?)"
 )
 
-var _ snapshot.Reminders = (*Store)(nil)
-
 // Remind implements [snapshot.Reminders]. It also deletes reminders with data that are overdue by more than
 // snapshot.RemindersKept.
 func (s *Store) Remind(ctx context.Context, rs []snapshot.Reminder) error {

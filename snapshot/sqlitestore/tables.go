@@ -20,8 +20,6 @@ CREATE TABLE IF NOT EXISTS shared_row (
 ) WITHOUT ROWID;
 `
 
-var _ snapshot.Tables = (*Store)(nil)
-
 func revisionOf(q *conn, table string) (uint64, error) {
 	var text string
 	switch err := q.QueryRow("SELECT data FROM shared_row WHERE tab = ? AND name = ''", table).Scan(&text); {

@@ -9,19 +9,8 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-func copiesOf(s snapshot.Store) snapshot.Copies {
-	if repeats, ok := s.(*twice); ok {
-		s = repeats.Store
-	}
-	return snapshot.CopiesOf(s)
-}
-
 func testCopies(t *testing.T, f *fixture) {
-	a, b := copiesOf(f.a), copiesOf(f.b)
-	if a == nil {
-		t.Log("the store keeps no copies")
-		return
-	}
+	a, b := f.a, f.b
 	later := time.UnixMilli(time.Now().Add(time.Hour).UnixMilli())
 	deleted := snapshot.Copy{Room: "k/a", Key: "deleted", Expires: later}
 	for range 2 {

@@ -12,18 +12,8 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-func receiptsOf(s snapshot.Store) snapshot.Receipts {
-	if repeats, ok := s.(*twice); ok {
-		s = repeats.Store
-	}
-	return snapshot.ReceiptsOf(s)
-}
-
 func testReceipts(t *testing.T, f *fixture) {
-	a, b := receiptsOf(f.a), receiptsOf(f.b)
-	if a == nil {
-		t.Skip("the store keeps no receipts")
-	}
+	a, b := f.a, f.b
 	later := time.UnixMilli(time.Now().Add(time.Hour).UnixMilli())
 	add := func(room wire.RoomID, id uint64, expires time.Time, data string) {
 		t.Helper()

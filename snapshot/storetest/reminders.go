@@ -9,26 +9,12 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// remindersOf returns a store's reminders, and how often to repeat what can be repeated.
-func remindersOf(s snapshot.Store) (r snapshot.Reminders, times int) {
-	if repeats, ok := s.(*twice); ok {
-		return snapshot.RemindersOf(repeats.Store), 2
-	}
-	return snapshot.RemindersOf(s), 1
-}
-
 func testReminders(t *testing.T, f *fixture) {
-	a, times := remindersOf(f.a)
-	b, _ := remindersOf(f.b)
-	if a == nil {
-		t.Skip("the store keeps no reminders")
-	}
+	a, b := f.a, f.b
 	now := time.UnixMilli(time.Now().UnixMilli())
 	remind := func(room wire.RoomID, born wire.Incarnation, at time.Time, data string) {
 		t.Helper()
-		for range times {
-			must(t, a.Remind(timeout(t), []snapshot.Reminder{{Room: room, Incarnation: born, At: at, Data: []byte(data)}}))
-		}
+		must(t, a.Remind(timeout(t), []snapshot.Reminder{{Room: room, Incarnation: born, At: at, Data: []byte(data)}}))
 	}
 	// taken returns what is due after so many seconds, and puts it off for ten.
 	taken := func(kind string, after, most int) (text string) {
@@ -80,11 +66,7 @@ func testReminders(t *testing.T, f *fixture) {
 }
 
 func testReminderVersions(t *testing.T, f *fixture) {
-	a, times := remindersOf(f.a)
-	b, _ := remindersOf(f.b)
-	if a == nil {
-		t.Skip("the store keeps no reminders")
-	}
+	a, b := f.a, f.b
 	now := time.UnixMilli(time.Now().UnixMilli())
 	const base = 1 << 42 // as large as those that hosts write
 	var never time.Time
@@ -105,11 +87,9 @@ func testReminderVersions(t *testing.T, f *fixture) {
 		{"the same version after that", 5, now, "again", "5=again"},
 		{"the same version that forgets", 5, never, "", ""},
 	} {
-		for range times {
-			must(t, a.Remind(timeout(t), []snapshot.Reminder{
-				{Room: "k/a", Incarnation: 1, At: step.at, Data: []byte(step.data), Version: base + step.version},
-			}))
-		}
+		must(t, a.Remind(timeout(t), []snapshot.Reminder{
+			{Room: "k/a", Incarnation: 1, At: step.at, Data: []byte(step.data), Version: base + step.version},
+		}))
 		due, err := b.TakeDue(timeout(t), "k", now, now, 9)
 		must(t, err)
 		got := ""

@@ -7,18 +7,8 @@ import (
 	"github.com/limpet-games/limpet/snapshot"
 )
 
-func tablesOf(s snapshot.Store) snapshot.Tables {
-	if repeats, ok := s.(*twice); ok {
-		s = repeats.Store
-	}
-	return snapshot.TablesOf(s)
-}
-
 func testTables(t *testing.T, f *fixture) {
-	a, b := tablesOf(f.a), tablesOf(f.b)
-	if a == nil {
-		t.Skip("the store keeps no tables")
-	}
+	a, b := f.a, f.b
 	reads := func(name string, known uint64, want string) {
 		t.Helper()
 		got, err := b.Table(timeout(t), name, known)

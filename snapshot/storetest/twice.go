@@ -84,3 +84,8 @@ func (s *twice) Note(ctx context.Context, reqs []snapshot.NoteRequest) ([]error,
 	_, _ = s.Store.Note(ctx, reqs)
 	return s.Store.Note(ctx, reqs)
 }
+
+func (s *twice) Remind(ctx context.Context, rs []snapshot.Reminder) error {
+	_ = s.Store.Remind(ctx, rs)
+	return s.Store.Remind(ctx, rs)
+}

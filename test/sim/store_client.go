@@ -9,13 +9,9 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// fullStore is a store with all optional interfaces, as those that Limpet ships are.
+// fullStore is a store that reports how full it is, as those that Limpet ships do.
 type fullStore interface {
 	snapshot.Store
-	snapshot.Reminders
-	snapshot.Receipts
-	snapshot.Copies
-	snapshot.Tables
 	snapshot.Measured
 }
 

@@ -28,9 +28,6 @@ func must(t *testing.T, err error) {
 
 type wholeStore interface {
 	snapshot.Store
-	snapshot.Reminders
-	snapshot.Receipts
-	snapshot.Copies
 	Store
 }
 

@@ -37,7 +37,7 @@ const (
 // Config configures a Keeper.
 type Config struct {
 	Cluster *daemon.Cluster
-	Store   snapshot.Tables // nil on gateways, and on hosts whose store has no tables
+	Store   snapshot.Tables // nil on gateways
 	Metrics prometheus.Registerer
 }
 

@@ -65,7 +65,7 @@ func (k *Keeper) readTable(ctx context.Context, known uint64) (snapshot.Table, e
 func (k *Keeper) fillIn(ctx context.Context, t snapshot.Table) error {
 	raw := k.cfg.Store
 	if s, ok := raw.(snapshot.Store); ok {
-		raw = snapshot.TablesOf(snapshot.Unsealed(s))
+		raw = snapshot.Unsealed(s)
 	}
 	stored, err := raw.Table(ctx, table, 0)
 	if err != nil {

@@ -17,7 +17,7 @@ func keeperWith(t *testing.T, raw snapshot.Store, digit string) *Keeper {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return keeperAt(snapshot.TablesOf(snapshot.Sealed(raw, keys)))
+	return keeperAt(snapshot.Sealed(raw, keys))
 }
 
 func TestUnreadableBanIsNotLifted(t *testing.T) {

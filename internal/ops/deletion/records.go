@@ -89,7 +89,7 @@ type recordTable struct {
 func newRecords(store snapshot.Tables) *records {
 	rs := &records{store: store, raw: store, cached: map[string]recordTable{}}
 	if s, ok := store.(snapshot.Store); ok {
-		rs.raw = snapshot.TablesOf(snapshot.Unsealed(s))
+		rs.raw = snapshot.Unsealed(s)
 	}
 	return rs
 }

@@ -15,10 +15,8 @@ type Client struct {
 }
 
 var (
-	_ snapshot.Store     = (*Client)(nil)
-	_ snapshot.Reminders = (*Client)(nil)
-	_ snapshot.Tables    = (*Client)(nil)
-	_ snapshot.Measured  = (*Client)(nil)
+	_ snapshot.Store    = (*Client)(nil)
+	_ snapshot.Measured = (*Client)(nil)
 )
 
 // Connect returns a connection whose every call goes through around. op is the name of the method, ctx always has a

@@ -10,8 +10,6 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-var _ snapshot.Copies = (*Client)(nil)
-
 // PutCopies implements snapshot.Copies.
 func (c *Client) PutCopies(ctx context.Context, copies []snapshot.Copy) error {
 	copies = slices.Clone(copies)

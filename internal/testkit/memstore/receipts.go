@@ -10,8 +10,6 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-var _ snapshot.Receipts = (*Client)(nil)
-
 // AddReceipts implements snapshot.Receipts.
 func (c *Client) AddReceipts(ctx context.Context, room wire.RoomID, b snapshot.ReceiptBatch) error {
 	b.Expires, b.Data = time.UnixMilli(b.Expires.UnixMilli()), bytes.Clone(b.Data)

@@ -50,8 +50,8 @@ type Config struct {
 	Identity version.Identity
 	Declared *declared.Fields
 	Host     Host
-	Store    snapshot.Tables // may be nil
-	Mesh     *link.Mesh      // must not be running yet; nil on a host without links
+	Store    snapshot.Tables
+	Mesh     *link.Mesh // must not be running yet; nil on a host without links
 	Log      zerolog.Logger
 	Metrics  prometheus.Registerer // may be nil
 }

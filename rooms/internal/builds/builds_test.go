@@ -12,11 +12,10 @@ import (
 	"github.com/limpet-games/limpet/internal/testkit/memstore"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/compat"
-	"github.com/limpet-games/limpet/snapshot"
 )
 
 func TestCatalogKeepsTheLatestBuilds(t *testing.T) {
-	store := snapshot.TablesOf(memstore.New())
+	store := memstore.New()
 	var all []*catalog
 	for n := range maxBuilds + 1 {
 		all = append(all, newCatalog(compat.Describe(fmt.Sprint(n), time.Unix(int64(n), 0), nil), store, zerolog.Nop()))
@@ -40,11 +39,12 @@ func TestAPayloadWaitsOnlyWhileItsSenderRunsItsBuild(t *testing.T) {
 	for fresh, want := range map[bool]time.Duration{true: longWait, false: 0} {
 		synctest.Test(t, func(t *testing.T) {
 			m, began := scoreMediator(), time.Now()
+			go m.catalog.run(t.Context())
 			p := compat.Payload{Role: compat.Message, Room: "k/b", Type: "Score", Data: []byte(`{"Gems":1}`), Author: m.ID() + 1, Fresh: fresh}
 			for m.Check(p).Action == compat.Hold && time.Since(began) < 2*longWait {
 				time.Sleep(time.Second)
 			}
-			if waited := time.Since(began); waited != want || m.Check(p).Action != compat.Reject {
+			if waited := time.Since(began); waited < want || waited > want+2*missingFor || m.Check(p).Action != compat.Reject {
 				t.Errorf("the message has waited for %v, want %v", waited, want)
 			}
 		})
@@ -64,7 +64,7 @@ func scoreMediator() *Mediator {
 		rooms.OnReply(func(rooms.Handler, rooms.Room, string, Score, Score, error) {}),
 		rooms.OnJoin(func(rooms.Handler, rooms.Room, rooms.Member, Score) error { return nil }),
 	}}
-	return New(Config{Node: "new#1", Build: compat.Describe("new", time.Now(), []rooms.Kind{kind}), Log: zerolog.Nop()})
+	return New(Config{Node: "new#1", Build: compat.Describe("new", time.Now(), []rooms.Kind{kind}), Store: memstore.New(), Log: zerolog.Nop()})
 }
 
 func TestLookupIgnoresAnExtraField(t *testing.T) {

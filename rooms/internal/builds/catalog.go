@@ -34,7 +34,7 @@ const (
 // author. Its methods are safe for concurrent use.
 type catalog struct {
 	own    *compat.Build
-	store  snapshot.Tables // may be nil
+	store  snapshot.Tables
 	log    zerolog.Logger
 	wanted chan struct{} // capacity 1
 
@@ -55,7 +55,7 @@ func newCatalog(own *compat.Build, store snapshot.Tables, log zerolog.Logger) *c
 func (c *catalog) get(id compat.ID) (b *compat.Build, sure bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if b := c.builds[id]; b != nil || id == compat.Unknown || id == compat.Outsider || c.store == nil {
+	if b := c.builds[id]; b != nil || id == compat.Unknown || id == compat.Outsider {
 		return b, true
 	}
 	first, ok := c.missed.Get(id)
@@ -86,7 +86,7 @@ func compareAges(a, b *compat.Build) int {
 
 // run keeps this build in the store, and reads the others, until ctx is done.
 func (c *catalog) run(ctx context.Context) {
-	for c.store != nil && ctx.Err() == nil {
+	for ctx.Err() == nil {
 		next := syncEvery
 		switch err := c.sync(ctx); {
 		case errors.Is(err, snapshot.ErrTableChanged):

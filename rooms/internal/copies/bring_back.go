@@ -13,7 +13,7 @@ import (
 
 // KeepsEnds reports whether a room that ends now can get a copy.
 func (k *Keeper) KeepsEnds() bool {
-	return k.copies != nil && k.cfg.Host.StoreFill() < maxFill[api.CauseEnd]
+	return k.cfg.Host.StoreFill() < maxFill[api.CauseEnd]
 }
 
 // EndOf returns the copy from the end of an incarnation, or for 0 the room's latest such copy.

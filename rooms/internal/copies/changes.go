@@ -27,11 +27,9 @@ const (
 	maxText      = 500  // bytes of each text in a record
 )
 
-var errUnsupported = wire.Refuse(wire.CodeBadRequest, "this store keeps no copies of rooms")
-
 // changeTable is the store's table of changes, with a row of JSON for each ID.
 type changeTable struct {
-	store snapshot.Tables // may be nil
+	store snapshot.Tables
 	log   zerolog.Logger
 
 	turn     chan struct{} // a mutex for the following fields, which callers can give up on
@@ -52,9 +50,6 @@ func (t *changeTable) read(ctx context.Context) ([]api.Change, error) {
 // update atomically stores the change that decide returns, if any, and returns all changes. It calls decide again if
 // another host was faster.
 func (t *changeTable) update(ctx context.Context, decide func(all []api.Change) *api.Change) ([]api.Change, error) {
-	if t.store == nil {
-		return nil, errUnsupported
-	}
 	select {
 	case t.turn <- struct{}{}:
 		defer func() { <-t.turn }()

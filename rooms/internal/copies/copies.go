@@ -33,10 +33,10 @@ func (k *Keeper) hasSpace(cause api.Cause) bool {
 // entriesOf returns the copies of each room, the oldest first.
 func (k *Keeper) entriesOf(ctx context.Context, rooms []wire.RoomID) ([][]entry, error) {
 	all := make([][]entry, len(rooms))
-	if k.copies == nil || len(rooms) == 0 {
+	if len(rooms) == 0 {
 		return all, nil
 	}
-	listed, err := k.copies.ListCopies(ctx, rooms)
+	listed, err := k.cfg.Store.ListCopies(ctx, rooms)
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +70,7 @@ func (k *Keeper) awaitEntries(ctx context.Context, room wire.RoomID) ([]entry, e
 // Keep stores a copy, and retries for up to two seconds. A copy with api.CauseEnd replaces an earlier one of its
 // incarnation, and fails with ErrNoSpace if the store is nearly full.
 func (k *Keeper) Keep(ctx context.Context, c Copy) error {
-	if k.copies == nil || isEmpty(c.StoredCopy) {
+	if isEmpty(c.StoredCopy) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, keepTimeout)
@@ -213,7 +213,7 @@ func (k *Keeper) Load(ctx context.Context, room wire.RoomID, key string) (Copy, 
 }
 
 func (k *Keeper) load(ctx context.Context, e entry) (Copy, error) {
-	data, err := k.copies.LoadCopy(ctx, e.inStore(nil))
+	data, err := k.cfg.Store.LoadCopy(ctx, e.inStore(nil))
 	if err != nil {
 		return Copy{}, err
 	}
@@ -244,5 +244,5 @@ func (k *Keeper) Delete(ctx context.Context, room wire.RoomID, match func(api.Co
 	if len(deletes) == 0 {
 		return nil
 	}
-	return k.copies.PutCopies(ctx, deletes)
+	return k.cfg.Store.PutCopies(ctx, deletes)
 }

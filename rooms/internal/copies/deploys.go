@@ -164,9 +164,6 @@ func (k *Keeper) currentDeploy(ctx context.Context) (*deploy, error) {
 
 // AwaitDeploy waits briefly until the deploy is recorded. Before that, MayCopy is true for every room.
 func (k *Keeper) AwaitDeploy(ctx context.Context) {
-	if k.copies == nil {
-		return
-	}
 	ctx, cancel := context.WithTimeout(ctx, keepTimeout)
 	defer cancel()
 	if _, err := k.currentDeploy(ctx); err != nil {
@@ -256,7 +253,7 @@ func Shorter(a, b time.Duration) bool { return a > 0 && (b == 0 || a.Round(time.
 
 // Retention returns the retention period of each kind under its latest deploy. It does not write to the store.
 func Retention(ctx context.Context, s snapshot.Store) (map[string]time.Duration, error) {
-	all, err := newChangeTable(snapshot.TablesOf(s), zerolog.Nop()).read(ctx)
+	all, err := newChangeTable(s, zerolog.Nop()).read(ctx)
 	periods := map[string]time.Duration{}
 	for _, c := range all {
 		maps.Copy(periods, retentionOf(c))

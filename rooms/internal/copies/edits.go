@@ -17,7 +17,7 @@ type PendingEdit struct {
 
 // BeforeEdit keeps the copy of a room that an operator's change is about to edit. It retries for up to two seconds.
 func (k *Keeper) BeforeEdit(ctx context.Context, change string, room api.StoredCopy, edit json.RawMessage) (*PendingEdit, error) {
-	if k.copies == nil || isEmpty(room) {
+	if isEmpty(room) {
 		return nil, nil
 	}
 	if err := checkID(change); err != nil {
@@ -72,7 +72,7 @@ func (p *PendingEdit) settle(ctx context.Context, write func(context.Context) er
 
 // Refused records that a room has refused its part of a change before a copy was kept.
 func (k *Keeper) Refused(ctx context.Context, change string) {
-	if k.copies == nil || change == "" {
+	if change == "" {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, keepTimeout)

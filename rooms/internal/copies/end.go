@@ -15,7 +15,7 @@ import (
 // Lasts reports whether a room gets a copy when the game ends it. All do but those that begin and end under one deploy
 // within a day, and belong to no user: a week of finished matches would outgrow the store. It does not call the store.
 func (k *Keeper) Lasts(kind *rooms.Kind, c snapshot.Claim) bool {
-	if k.copies == nil || kind.Durability == rooms.None() {
+	if kind.Durability == rooms.None() {
 		return false
 	}
 	if kind.PerUser || k.now().Sub(createdAt(c)) >= day {
@@ -39,9 +39,6 @@ func (k *Keeper) BeforeExpiry(ctx context.Context, kinds map[string]*rooms.Kind,
 // BeforeRemoval keeps copies of stored rooms that a command is about to delete, and records it unless it has an ID. In a
 // nearly full store, where deleting rooms is the remedy, it writes nothing.
 func (k *Keeper) BeforeRemoval(ctx context.Context, command *api.Change, all []snapshot.LoadResult) (err error) {
-	if k.copies == nil {
-		return nil
-	}
 	if command.ID == "" && k.hasSpace(api.CauseEnd) {
 		*command, err = k.Record(ctx, *command)
 	}

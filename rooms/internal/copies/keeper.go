@@ -93,11 +93,9 @@ type Config struct {
 	Metrics prometheus.Registerer // may be nil
 }
 
-// Keeper records changes, and keeps and finds their copies. It keeps nothing in a store that lacks snapshot.Copies or
-// snapshot.Tables. Its methods are safe for concurrent use.
+// Keeper records changes, and keeps and finds their copies. Its methods are safe for concurrent use.
 type Keeper struct {
 	cfg     Config
-	copies  snapshot.Copies // nil if nothing is kept
 	changes *changeTable
 	lists   *batch.Batcher[wire.RoomID, []entry]
 	writes  *batch.Batcher[[]snapshot.Copy, struct{}]
@@ -121,7 +119,7 @@ func New(cfg Config) *Keeper {
 	causes := metric.By("cause", string(api.CauseDeploy), string(api.CauseLoss), string(api.CauseEdit), string(api.CauseEnd),
 		string(api.CauseMessage), string(api.CauseMessaged))
 	k := &Keeper{
-		cfg: cfg, changes: newChangeTable(snapshot.TablesOf(cfg.Store), cfg.Log), refused: recent.NewMap[wire.RoomID, bool](maxRefused),
+		cfg: cfg, changes: newChangeTable(cfg.Store, cfg.Log), refused: recent.NewMap[wire.RoomID, bool](maxRefused),
 		firstMessages: newReachQueue(api.CauseMessage), lastMessages: newReachQueue(api.CauseMessaged),
 		kept: metric.Counters(prometheus.CounterOpts{Name: "limpet_room_copies_total",
 			Help: "Copies of rooms that this host has kept for repairs, by cause."}, causes),
@@ -131,12 +129,9 @@ func New(cfg Config) *Keeper {
 			Help: "Rooms that have lost data on this host, because the build has no place for a part of it or replayed " +
 				"their journal differently. Each has a copy."}, metric.By("kind", slices.Collect(maps.Keys(cfg.KeepFor))...)),
 	}
-	if k.changes.store != nil {
-		k.copies = snapshot.CopiesOf(cfg.Store)
-	}
 	k.lists = batch.New("list copies", batch.MaxSize, k.entriesOf)
 	k.writes = batch.New("keep copies", batch.MaxSize, func(ctx context.Context, all [][]snapshot.Copy) ([]struct{}, error) {
-		return make([]struct{}, len(all)), k.copies.PutCopies(ctx, slices.Concat(all...))
+		return make([]struct{}, len(all)), k.cfg.Store.PutCopies(ctx, slices.Concat(all...))
 	})
 	if cfg.Metrics != nil {
 		cfg.Metrics.MustRegister(k.kept, k.skipped, k.lossy)
@@ -146,10 +141,7 @@ func New(cfg Config) *Keeper {
 
 // Run works until ctx is done.
 func (k *Keeper) Run(ctx context.Context) error {
-	tasks := []func(context.Context) error{k.lists.Run}
-	if k.copies != nil {
-		tasks = append(tasks, k.writes.Run, k.followDeploys, k.freeExpired, k.copyFirstMessages, k.copyLastMessages)
-	}
+	tasks := []func(context.Context) error{k.lists.Run, k.writes.Run, k.followDeploys, k.freeExpired, k.copyFirstMessages, k.copyLastMessages}
 	var all errgroup.Group
 	for _, task := range tasks {
 		all.Go(func() error { return task(ctx) })
@@ -160,7 +152,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 // freeExpired lets the store delete expired copies while no new ones are written.
 func (k *Keeper) freeExpired(ctx context.Context) error {
 	for retry.Sleep(ctx, expireInterval) {
-		if err := k.copies.PutCopies(ctx, nil); err != nil {
+		if err := k.cfg.Store.PutCopies(ctx, nil); err != nil {
 			k.cfg.Log.Debug().Err(err).Msg("failed to delete expired copies") // the host reports the store's trouble
 		}
 	}

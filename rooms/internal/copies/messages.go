@@ -91,9 +91,6 @@ func (q *reachQueue) take() (rooms map[Reach]api.StoredCopy, missed map[uint64]b
 // BeforeFirstMessage is called before an instance of a room handles the first message of an author. It calls encode, and
 // does not wait for the store.
 func (k *Keeper) BeforeFirstMessage(r Reach, encode func() (api.StoredCopy, error)) {
-	if k.copies == nil {
-		return
-	}
 	if data, err := encode(); err != nil || !k.firstMessages.add(r, data) { // the room reports that it cannot be saved
 		k.missReached(k.firstMessages, r)
 	}
@@ -101,7 +98,7 @@ func (k *Keeper) BeforeFirstMessage(r Reach, encode func() (api.StoredCopy, erro
 
 // BeforeMessage is called before each further message. It does not block.
 func (k *Keeper) BeforeMessage(r Reach) {
-	if k.copies != nil && !k.lastMessages.add(r, api.StoredCopy{}) {
+	if !k.lastMessages.add(r, api.StoredCopy{}) {
 		k.missReached(k.lastMessages, r)
 	}
 }

@@ -124,7 +124,7 @@ func (k *Keeper) Original(ctx context.Context, alias wire.RoomID) (c Copy, found
 func (k *Keeper) DeleteOriginal(ctx context.Context, alias wire.RoomID) (found bool, err error) {
 	e, found, err := k.resolve(ctx, alias)
 	if found {
-		err = k.copies.PutCopies(ctx, []snapshot.Copy{e.inStore(nil)})
+		err = k.cfg.Store.PutCopies(ctx, []snapshot.Copy{e.inStore(nil)})
 	}
 	return found, err
 }

@@ -20,21 +20,16 @@ func outcomesOf(id wire.RoomID) wire.RoomID { return id + "/outcomes" }
 
 // KeepOutcomes stores the outcomes in an acknowledgment whose destination is gone. They outlast the copy from its end.
 func (k *Keeper) KeepOutcomes(ctx context.Context, ack *mail.Packet) error {
-	store := snapshot.ReceiptsOf(k.cfg.Store)
-	if store == nil || len(ack.Outcomes) == 0 {
+	if len(ack.Outcomes) == 0 {
 		return nil
 	}
 	data := (&mail.Packet{Flags: mail.Ack, From: ack.From, To: ack.To, Outcomes: ack.Outcomes}).Append(nil)
-	return store.AddReceipts(ctx, outcomesOf(ack.To.Room), snapshot.ReceiptBatch{ID: xxhash.Sum64(data), Expires: k.now().Add(KeptFor + day), Data: data})
+	return k.cfg.Store.AddReceipts(ctx, outcomesOf(ack.To.Room), snapshot.ReceiptBatch{ID: xxhash.Sum64(data), Expires: k.now().Add(KeptFor + day), Data: data})
 }
 
 // Outcomes returns what KeepOutcomes has stored for an incarnation.
 func (k *Keeper) Outcomes(ctx context.Context, to mail.Address) (all []mail.Outcome, err error) {
-	store := snapshot.ReceiptsOf(k.cfg.Store)
-	if store == nil {
-		return nil, nil
-	}
-	batches, err := store.LoadReceipts(ctx, outcomesOf(to.Room), func(uint64) bool { return false })
+	batches, err := k.cfg.Store.LoadReceipts(ctx, outcomesOf(to.Room), func(uint64) bool { return false })
 	if err != nil {
 		return nil, err
 	}

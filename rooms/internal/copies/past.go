@@ -42,7 +42,7 @@ func (p Past) IsRecent(h snapshot.Header) bool {
 
 // PastOf returns the past of a build of this program that serves some kinds. It does not write to the store.
 func PastOf(ctx context.Context, s snapshot.Store, build version.Identity, kinds []string) (Past, error) {
-	all, err := newChangeTable(snapshot.TablesOf(s), zerolog.Nop()).read(ctx)
+	all, err := newChangeTable(s, zerolog.Nop()).read(ctx)
 	next := api.Change{Build: build.Name, Executable: build.Executable, Program: version.MainPackage(), KeepSeconds: map[string]float64{}}
 	for _, kind := range kinds {
 		next.KeepSeconds[kind] = 0

@@ -26,9 +26,6 @@ type Start struct {
 
 // MayCopy reports whether another deploy may have run a room last. It does not call the store.
 func (k *Keeper) MayCopy(c snapshot.Claim) bool {
-	if k.copies == nil {
-		return false
-	}
 	d := k.deploy.Load()
 	if d == nil || d.superseded {
 		return true
@@ -38,9 +35,6 @@ func (k *Keeper) MayCopy(c snapshot.Claim) bool {
 
 // BeforeStart keeps the copy that is due before a room writes anything. If it returns an error, the room must not run.
 func (k *Keeper) BeforeStart(ctx context.Context, s Start) error {
-	if k.copies == nil {
-		return nil
-	}
 	ctx, cancel := context.WithTimeout(ctx, keepTimeout)
 	defer cancel()
 	if s.Loss != "" {

@@ -109,7 +109,7 @@ type Shifts map[string]map[int64]string
 // ReadShifts compares the constants of a program with the recorded ones, and returns the shifts of each kind. store may be nil.
 func ReadShifts(ctx context.Context, store snapshot.Tables, kinds map[string]rooms.Kind) (map[string]Shifts, error) {
 	own := constantsOf(maps.Values(kinds))
-	if store == nil || len(own) == 0 {
+	if len(own) == 0 {
 		return nil, nil
 	}
 	t, err := store.Table(ctx, constantsTable, 0)

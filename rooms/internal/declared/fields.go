@@ -25,7 +25,7 @@ import (
 type Config struct {
 	Build string // the program's version
 	Kinds map[string]*rooms.Kind
-	Store snapshot.Tables // may be nil
+	Store snapshot.Tables
 	Log   zerolog.Logger
 }
 

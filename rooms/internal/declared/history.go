@@ -43,7 +43,7 @@ func (r record) key() string {
 // During records what this build declares and reads which fields were removed, and then calls run, which runs the rooms. If the store
 // does not respond, the rooms start without that knowledge, and get it when the store is back.
 func (f *Fields) During(ctx context.Context, run func(context.Context) error) error {
-	if f.cfg.Store == nil || len(f.cfg.Kinds) == 0 {
+	if len(f.cfg.Kinds) == 0 {
 		return run(ctx)
 	}
 	pause := syncInterval

@@ -25,12 +25,12 @@ func (r *room) staysForAlarm(alarm, at time.Time) bool {
 	if alarm.IsZero() {
 		return false
 	}
-	return r.host.reminders.store == nil || alarm.Sub(r.actor.Clock(later(at, time.Now()))) < alarmHorizon
+	return alarm.Sub(r.actor.Clock(later(at, time.Now()))) < alarmHorizon
 }
 
 // remindAfterSave corrects the reminder of an unloaded room, now that the store lacks the alarms that it has removed.
 func (r *room) remindAfterSave() {
-	if n := r.actor.Needs(); r.needsReminders() && !n.Alarm.Equal(n.StoredAlarm) {
+	if n := r.actor.Needs(); r.durable() && !n.Alarm.Equal(n.StoredAlarm) {
 		r.host.reminders.writer.put(r.unloadedReminder(n.Alarm))
 	}
 }

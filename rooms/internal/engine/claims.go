@@ -42,7 +42,7 @@ type claimer struct {
 	lease    *lease.Lease
 	table    *roomTable
 	outage   func() *shard.Outage
-	receipts snapshot.Receipts             // nil if the store keeps none
+	receipts snapshot.Receipts
 	spare    func(rooms.Kind, grant) error // see Host.spareStored
 
 	requests *batch.Batcher[snapshot.ClaimRequest, snapshot.ClaimResult]
@@ -63,7 +63,7 @@ type claimer struct {
 func newClaimer(cfg *Config, l *lease.Lease, table *roomTable, outage func() *shard.Outage, rewrites *rewrite.Scheduler) *claimer {
 	store, queue := cfg.Store, cfg.MaxActivations
 	cl := &claimer{
-		cfg: cfg, log: cfg.Log, lease: l, table: table, outage: outage, receipts: snapshot.ReceiptsOf(store),
+		cfg: cfg, log: cfg.Log, lease: l, table: table, outage: outage, receipts: store,
 		closes:       batch.New("close rooms", queue, store.Close),
 		handOffs:     batch.New("hand off rooms", queue, store.HandOff),
 		notes:        batch.New("record failures", queue, store.Note),

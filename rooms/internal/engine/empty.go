@@ -47,9 +47,8 @@ func (r *room) idleAt() time.Time {
 		return time.Time{}
 	}
 	n := r.actor.Needs()
-	cannotBeResumed := n.Due && r.host.reminders.store == nil
 	switch {
-	case n.Running, cannotBeResumed:
+	case n.Running:
 		return time.Time{}
 	case r.host.reminders.background.unloadsEarly(r, at):
 		return r.emptySince

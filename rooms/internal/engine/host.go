@@ -216,7 +216,7 @@ func (h *Host) UseRules(admit func(*peer.Attach) *wire.Error) { h.cfg.Admit = ad
 func (h *Host) AwaitTurn(ctx context.Context) { h.table.queue.Await(ctx) }
 
 // Tables returns the tables of the host's store, or nil if it has none.
-func (h *Host) Tables() snapshot.Tables { return snapshot.TablesOf(h.cfg.Store) }
+func (h *Host) Tables() snapshot.Tables { return h.cfg.Store }
 
 // Run runs the host until ctx is done. The host then stops accepting rooms, saves its rooms within Config.SaveTimeout,
 // ends its lease and notifies the gateways. Run returns when its goroutines have ended, except the run queue's idle

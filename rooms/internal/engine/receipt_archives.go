@@ -41,7 +41,7 @@ const (
 
 // receiptArchives holds a host's cached archives. Its methods are safe for concurrent use.
 type receiptArchives struct {
-	store snapshot.Receipts // nil if the store keeps none: then archives are in memory only
+	store snapshot.Receipts
 	clock *clock.Clock
 	log   zerolog.Logger
 	live  func(wire.RoomID) bool // reports whether a room runs here
@@ -68,7 +68,7 @@ type writtenBatch struct {
 func newReceiptArchives(cfg *Config, clock *clock.Clock, rewrites *rewrite.Scheduler, live func(wire.RoomID) bool) *receiptArchives {
 	f := factory{cfg.Metrics}
 	s := &receiptArchives{
-		store: snapshot.ReceiptsOf(cfg.Store), clock: clock, log: cfg.Log, live: live, rewrites: rewrites,
+		store: cfg.Store, clock: clock, log: cfg.Log, live: live, rewrites: rewrites,
 		maxRoomBytes: maxArchiveBytes, maxHostBytes: maxArchivesBytes, all: map[wire.RoomID]*receiptArchive{},
 		refused: f.counters("limpet_command_keys_refused_total",
 			"Commands with a new idempotency key that were rejected, by which limit was reached.",
@@ -106,9 +106,6 @@ func (s *receiptArchives) release(a *receiptArchive) {
 
 // load ensures that an archive has everything that was stored at the given time.
 func (s *receiptArchives) load(ctx context.Context, a *receiptArchive, since time.Time) error {
-	if s.store == nil {
-		return nil
-	}
 	return a.load(ctx, s.store, s.rewrites.ReadAfter(since))
 }
 
@@ -141,14 +138,9 @@ func (s *receiptArchives) write(ctx context.Context, room wire.RoomID, list []ac
 			b = snapshot.ReceiptBatch{ID: seed(), Expires: until.Add(receiptsSlack).Truncate(time.Millisecond), Data: data}
 		}
 		sent := time.Now()
-		if s.store != nil {
-			err = s.store.AddReceipts(ctx, room, b)
-		}
-		if err == nil {
+		if err = s.store.AddReceipts(ctx, room, b); err == nil {
 			err = a.add(b)
-			if s.store != nil {
-				s.written.Add(sent, b.ID, writtenBatch{b, room})
-			}
+			s.written.Add(sent, b.ID, writtenBatch{b, room})
 			return err
 		}
 		if errors.Is(err, snapshot.ErrFull) {
@@ -191,9 +183,6 @@ func (s *receiptArchives) repeat(ctx context.Context, batches []writtenBatch) (e
 
 // repair writes all batches that the store lacks.
 func (s *receiptArchives) repair(ctx context.Context) error {
-	if s.store == nil {
-		return nil
-	}
 	var eg errgroup.Group
 	eg.SetLimit(maxConcurrentRepairs)
 	for _, a := range s.list() {

@@ -106,7 +106,7 @@ func (w *recentWrites) repeat(ctx context.Context, reqs []recentWrite) error {
 		closes = append(closes, snapshot.CloseRequest{Claim: req.Claim})
 		if req.marker != nil { // first, because the tombstone would void earlier tickets without it
 			markers.Go(func() error {
-				return snapshot.ReceiptsOf(w.store).AddReceipts(ctx, marksOf(req.Claim.Room), *req.marker)
+				return w.store.AddReceipts(ctx, marksOf(req.Claim.Room), *req.marker)
 			})
 		}
 	}

@@ -46,7 +46,7 @@ type reminders struct {
 
 	build      string // of this program
 	runner     *taskRunner
-	store      snapshot.Reminders // nil if the store keeps none
+	store      snapshot.Reminders
 	polls      *rejections
 	writer     *reminderWriter
 	slots      chan struct{} // one for each room that is looked up or started
@@ -57,7 +57,7 @@ func newReminders(cfg *Config, clock *clock.Clock, kinds map[string]*rooms.Kind,
 	rewrites *rewrite.Scheduler, starter roomStarter, loads *batch.Batcher[wire.RoomID, snapshot.LoadResult]) *reminders {
 	m := &reminders{
 		cfg: cfg, log: cfg.Log, clock: clock, kinds: kinds, table: table, health: health, starter: starter, loads: loads,
-		runner: newTaskRunner(cfg.Metrics, kinds, cfg.WithholdTask), store: snapshot.RemindersOf(cfg.Store), slots: make(chan struct{}, cfg.maxReminded),
+		runner: newTaskRunner(cfg.Metrics, kinds, cfg.WithholdTask), store: cfg.Store, slots: make(chan struct{}, cfg.maxReminded),
 	}
 	m.polls = newRejections(cfg.Log, "store rejects polls for reminders: alarms of unloaded rooms do not fire")
 	m.background.maxRooms, m.background.all = cfg.MaxRooms, map[*room]struct{}{}
@@ -75,9 +75,6 @@ func (m *reminders) now() time.Time { return m.clock.At(time.Now()) }
 
 // run resumes rooms whose reminders are due, until ctx is done.
 func (m *reminders) run(ctx context.Context) error {
-	if m.store == nil {
-		return nil
-	}
 	var kinds []*rooms.Kind
 	for _, k := range m.kinds {
 		if len(k.Tasks) > 0 || k.Durability != rooms.None() { // any room can have messages and alarms

@@ -38,9 +38,6 @@ func (r *room) lastReminder() snapshot.Reminder {
 	return rem
 }
 
-// needsReminders reports whether the room's work needs a stored reminder.
-func (r *room) needsReminders() bool { return r.durable() && r.host.reminders.store != nil }
-
 // startAt returns whether a room must be started if its host crashes, and by when. A zero time means immediately.
 func startAt(n actor.Needs) (at time.Time, needed bool) {
 	if n.Due {
@@ -52,7 +49,7 @@ func startAt(n actor.Needs) (at time.Time, needed bool) {
 
 // remind writes, postpones or deletes the reminder, depending on the room's work and alarms.
 func (r *room) remind(now time.Time) {
-	if !r.needsReminders() || r.claimState().Closes() {
+	if !r.durable() || r.claimState().Closes() {
 		return
 	}
 	s, w, needs := &r.reminded, r.host.reminders.writer, r.actor.Needs()
@@ -93,7 +90,7 @@ func (r *room) remindAt(now time.Time) time.Time {
 // awaitsReminder reports whether the room has work or an alarm that must not be stored yet, because its reminder is not.
 func (r *room) awaitsReminder() bool {
 	at, needed := startAt(r.actor.Needs())
-	return needed && r.needsReminders() && !r.reminded.Covers(at, r.reminded.write.done())
+	return needed && r.durable() && !r.reminded.Covers(at, r.reminded.write.done())
 }
 
 // endReminder stops renewing the reminder of an instance that has ended.
@@ -132,7 +129,7 @@ func (r *room) unloadedReminder(alarm time.Time) snapshot.Reminder {
 
 // remindLater schedules the reminder of an unloading room, ahead of its last save.
 func (r *room) remindLater() {
-	if _, needed := startAt(r.actor.Needs()); !needed && r.actor.Len() == 0 || !r.needsReminders() {
+	if _, needed := startAt(r.actor.Needs()); !needed && r.actor.Len() == 0 || !r.durable() {
 		return
 	}
 	write := r.host.reminders.writer.put(r.unloadedReminder(r.actor.Needs().StoredAlarm))

@@ -26,7 +26,7 @@ const (
 // time so that writes stay in order. It retries failed writes, renews held reminders, and retains the others while a
 // store rollback may lose them.
 type reminderWriter struct {
-	store      snapshot.Reminders // nil if the store keeps none: then nothing is written, and nothing waits
+	store      snapshot.Reminders
 	rejections *rejections
 	now        func() time.Time // by the cluster's clock
 	wake       chan struct{}    // capacity 1
@@ -115,9 +115,6 @@ func (w *reminderWriter) holdUntil(r snapshot.Reminder, until time.Time, urgent 
 
 // set changes a reminder. A change that is not urgent waits for up to a second, to share a call and be replaced by later ones.
 func (w *reminderWriter) set(r snapshot.Reminder, held, urgent bool, wake func()) *reminderWrite {
-	if w.store == nil {
-		return nil
-	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	e := w.entries[keyOf(r)]

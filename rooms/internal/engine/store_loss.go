@@ -33,9 +33,9 @@ const (
 // are safe for concurrent use.
 type storeLoss struct {
 	cfg    *Config
-	tables snapshot.Tables // nil if the store has none, in which case only this process knows of a loss
-	wake   chan struct{}   // capacity 1
-	read   chan struct{}   // closed once the record has been read, or after lossPatience
+	tables snapshot.Tables
+	wake   chan struct{} // capacity 1
+	read   chan struct{} // closed once the record has been read, or after lossPatience
 
 	mu      sync.Mutex
 	current uint32    // ID of the store; 0 before the first heartbeat
@@ -45,7 +45,7 @@ type storeLoss struct {
 }
 
 func newStoreLoss(cfg *Config) *storeLoss {
-	l := &storeLoss{cfg: cfg, tables: snapshot.TablesOf(snapshot.Unsealed(cfg.Store)), wake: make(chan struct{}, 1), read: make(chan struct{})}
+	l := &storeLoss{cfg: cfg, tables: snapshot.Unsealed(cfg.Store), wake: make(chan struct{}, 1), read: make(chan struct{})}
 	if in := cfg.Inherited; in != nil && in.WholeStore != 0 {
 		l.whole = []uint32{in.WholeStore}
 	}
@@ -184,16 +184,10 @@ func (l *storeLoss) sync(ctx context.Context, accept bool) (lost bool, err error
 
 // load returns the zero record if there is none.
 func (l *storeLoss) load(ctx context.Context) (r storeloss.Record, revision uint64, err error) {
-	if l.tables == nil {
-		return r, 0, nil
-	}
 	return storeloss.Read(ctx, l.tables)
 }
 
 func (l *storeLoss) save(ctx context.Context, revision uint64, r storeloss.Record) error {
-	if l.tables == nil {
-		return nil
-	}
 	return r.Write(ctx, l.tables, revision)
 }
 

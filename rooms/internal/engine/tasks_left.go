@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"time"
 
@@ -19,7 +18,7 @@ import (
 // storeLeftTasks writes the reminder with the tasks of a closing room, or deletes it if there are none. The tombstone
 // must wait for this write.
 func (r *room) storeLeftTasks() *reminderWrite {
-	if !r.needsReminders() {
+	if !r.durable() {
 		return nil
 	}
 	s, w, rem := &r.reminded, r.host.reminders.writer, r.lastReminder()
@@ -156,9 +155,6 @@ func (l *leftRun) store(ctx context.Context) {
 	n, _ := l.tasks.Waiting()
 	switch {
 	case n == 0 && !l.stored:
-		return
-	case n > 0 && l.m.store == nil:
-		l.warn(errors.New("store does not support reminders"))
 		return
 	case n > 0 && !l.encode():
 		l.m.writer.release(l.rem)

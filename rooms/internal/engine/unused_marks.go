@@ -38,7 +38,7 @@ type nameHistory struct {
 func (cl *claimer) historyOf(ctx context.Context, id wire.RoomID) (nameHistory, error) {
 	l, err := cl.loadLatest(ctx, id)
 	p := nameHistory{latest: l.Claim.Incarnation, lastUsed: max(l.Claim.Incarnation, neverUsed), ended: l.Closed}
-	if err != nil || !p.ended || cl.receipts == nil {
+	if err != nil || !p.ended {
 		return p, err
 	}
 	found, err := cl.receipts.LoadReceipts(ctx, marksOf(id), func(epoch uint64) bool {
@@ -55,7 +55,7 @@ func (cl *claimer) historyOf(ctx context.Context, id wire.RoomID) (nameHistory, 
 // if the room gets none.
 func (r *room) markUnused(ctx context.Context) *snapshot.ReceiptBatch {
 	store := r.host.archives.store
-	if store == nil || r.lastUsed == 0 {
+	if r.lastUsed == 0 {
 		return nil
 	}
 	marker := snapshot.ReceiptBatch{

@@ -50,7 +50,7 @@ func (ld *Loader) Each(ctx context.Context, visit func(rehearsal.Room) error) er
 	reading, cancel := context.WithTimeout(ctx, StoreTimeout)
 	defer cancel()
 	var err error
-	if ld.shifts, err = declared.ReadShifts(reading, snapshot.TablesOf(ld.Store), ld.Kinds); err != nil {
+	if ld.shifts, err = declared.ReadShifts(reading, ld.Store, ld.Kinds); err != nil {
 		return fmt.Errorf("read the running build's constants: %w", err)
 	}
 	return eachStored(ctx, ld.Store, ld.selection(), func(room wire.RoomID, l snapshot.LoadResult) error {

@@ -66,7 +66,7 @@ func New(cfg Config) *Rehearser {
 	r := &Rehearser{cfg: cfg}
 	if !cfg.Checked {
 		r.Gate = newGate(gateConfig{
-			Node: cfg.Node, Build: cfg.Build, Store: snapshot.TablesOf(cfg.Store), Log: cfg.Log, Rehearse: r.rehearseOwn, Change: r.ownChange,
+			Node: cfg.Node, Build: cfg.Build, Store: cfg.Store, Log: cfg.Log, Rehearse: r.rehearseOwn, Change: r.ownChange,
 		})
 	}
 	cfg.Mesh.Only(directory.RoleHost.String(), callLoad, callAccepted)

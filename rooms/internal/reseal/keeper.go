@@ -51,8 +51,8 @@ type Config struct {
 // Keeper looks after the sealed records of one store. Its methods are safe for concurrent use.
 type Keeper struct {
 	cfg         Config
-	sealer      sealer          // nil without keys
-	opened, raw snapshot.Tables // nil if the store has no tables
+	sealer      sealer // nil without keys
+	opened, raw snapshot.Tables
 
 	mu       sync.Mutex // guards the rest
 	inTables []error    // from the last pass
@@ -73,7 +73,7 @@ func (u Unreadable) Error() string {
 
 // New returns the Keeper of a store, which must not have another.
 func New(cfg Config) *Keeper {
-	k := &Keeper{cfg: cfg, opened: snapshot.TablesOf(cfg.Store), raw: snapshot.TablesOf(snapshot.Unsealed(cfg.Store))}
+	k := &Keeper{cfg: cfg, opened: cfg.Store, raw: snapshot.Unsealed(cfg.Store)}
 	if s, ok := cfg.Store.(sealer); ok {
 		k.sealer = s
 		s.OnUnreadable(k.noteUnreadable)

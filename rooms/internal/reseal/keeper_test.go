@@ -48,12 +48,12 @@ func start(t *testing.T, cfg Config) *Keeper {
 
 func setRow(t *testing.T, s snapshot.Store, table string, from uint64, data string) {
 	t.Helper()
-	check(t, snapshot.TablesOf(s).ChangeTable(t.Context(), table, from, from+1, map[string][]byte{"row": []byte(data)}))
+	check(t, s.ChangeTable(t.Context(), table, from, from+1, map[string][]byte{"row": []byte(data)}))
 }
 
 func wantRow(t *testing.T, s snapshot.Store, table string, revision uint64, data string) {
 	t.Helper()
-	got, err := snapshot.TablesOf(s).Table(t.Context(), table, 0)
+	got, err := s.Table(t.Context(), table, 0)
 	if err != nil || got.Revision != revision || string(got.Rows["row"]) != data {
 		t.Errorf("table %s has %q at revision %d: %v", table, got.Rows, got.Revision, err)
 	}
@@ -127,18 +127,18 @@ func TestUnreadableRecordsOfRoomsAreFound(t *testing.T) {
 		old := keyed(t, raw, "1")
 		_, err := old.Claim(ctx, []snapshot.ClaimRequest{{Room: "k/a", Holder: "a#1/1", Nonce: 1, Mode: wire.ModeCreate}})
 		check(t, err)
-		check(t, snapshot.CopiesOf(old).PutCopies(ctx, []snapshot.Copy{{Room: "k/a", Key: "c", Expires: expires, Data: data}}))
-		check(t, snapshot.ReceiptsOf(old).AddReceipts(ctx, "k/a/outcomes", snapshot.ReceiptBatch{ID: 1, Expires: expires, Data: data}))
+		check(t, old.PutCopies(ctx, []snapshot.Copy{{Room: "k/a", Key: "c", Expires: expires, Data: data}}))
+		check(t, old.AddReceipts(ctx, "k/a/outcomes", snapshot.ReceiptBatch{ID: 1, Expires: expires, Data: data}))
 		for keys, want := range map[string]string{"21": "[]", "2": "[records of rooms: 2 unreadable"} {
 			if found, err := New(Config{Store: keyed(t, raw, keys)}).CheckRooms(ctx); err != nil || !strings.HasPrefix(fmt.Sprint(found), want) {
 				t.Errorf("with the keys %s: %v, %v", keys, found, err)
 			}
 		}
 
-		check(t, snapshot.RemindersOf(old).Remind(ctx, []snapshot.Reminder{{Room: "k/b", Incarnation: 1, At: time.Now(), Data: data}}))
+		check(t, old.Remind(ctx, []snapshot.Reminder{{Room: "k/b", Incarnation: 1, At: time.Now(), Data: data}}))
 		store := keyed(t, raw, "2")
 		k := start(t, Config{Store: store})
-		if _, err := snapshot.RemindersOf(store).TakeDue(ctx, "k", time.Now(), expires, 1); err == nil || k.Problem() == nil {
+		if _, err := store.TakeDue(ctx, "k", time.Now(), expires, 1); err == nil || k.Problem() == nil {
 			t.Errorf("the tasks of a closed room are not missed: %v", err)
 		}
 		time.Sleep(reportFor)

@@ -69,16 +69,12 @@ func (k *Keeper) openArchive(ctx context.Context, id wire.RoomID) error {
 }
 
 func (k *Keeper) openCopies(ctx context.Context, id wire.RoomID) error {
-	store := snapshot.CopiesOf(k.cfg.Store)
-	if store == nil {
-		return nil
-	}
-	listed, err := store.ListCopies(ctx, []wire.RoomID{id})
+	listed, err := k.cfg.Store.ListCopies(ctx, []wire.RoomID{id})
 	if err != nil {
 		return err
 	}
 	for _, c := range listed[0] {
-		if _, err := store.LoadCopy(ctx, c); ofStore(err) != nil && !errors.Is(err, snapshot.ErrNoCopy) {
+		if _, err := k.cfg.Store.LoadCopy(ctx, c); ofStore(err) != nil && !errors.Is(err, snapshot.ErrNoCopy) {
 			return err
 		}
 	}
@@ -86,12 +82,8 @@ func (k *Keeper) openCopies(ctx context.Context, id wire.RoomID) error {
 }
 
 func (k *Keeper) openReceipts(ctx context.Context, id wire.RoomID) error {
-	store := snapshot.ReceiptsOf(k.cfg.Store)
-	if store == nil {
-		return nil
-	}
 	for _, suffix := range receiptSuffixes {
-		if _, err := store.LoadReceipts(ctx, id+suffix, func(uint64) bool { return false }); ofStore(err) != nil {
+		if _, err := k.cfg.Store.LoadReceipts(ctx, id+suffix, func(uint64) bool { return false }); ofStore(err) != nil {
 			return err
 		}
 	}

@@ -46,9 +46,6 @@ const maxRereads = 5
 
 // readTables is one attempt of CheckTables, which also passes each table to visit.
 func (k *Keeper) readTables(ctx context.Context, visit func(table)) (unreadable []error, err error) {
-	if k.raw == nil {
-		return nil, nil
-	}
 	for _, group := range sealedTables {
 		found := Unreadable{What: group.what}
 		for _, name := range group.names {

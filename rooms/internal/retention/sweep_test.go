@@ -38,7 +38,8 @@ func newWorld(t *testing.T) *world {
 		"forever": {KeepFor: rooms.ForEver, Durability: rooms.Journal()},
 	}
 	w := &world{t: t, store: memstore.New()}
-	keeper := copies.New(copies.Config{Host: w, Store: struct{ snapshot.Store }{w.store}}) // keeps none
+	keeper := copies.New(copies.Config{Host: w, Store: w.store})
+	go func() { _ = keeper.Run(t.Context()) }() // it returns nil
 	w.Service = New(Config{Copies: keeper, Node: "a#1", Host: w, Store: w.store, Unsealed: w.store, Kinds: kinds, Served: kinds, Now: time.Now})
 	if err := w.store.TakeLease(t.Context(), "live#1/1", 24*time.Hour); err != nil {
 		t.Fatal(err)
@@ -47,6 +48,9 @@ func newWorld(t *testing.T) *world {
 }
 
 func (w *world) Now() time.Time                 { return time.Now() }
+func (w *world) Author() uint64                 { return 0 }
+func (w *world) OtherBuilds() bool              { return false }
+func (w *world) StoreFill() float64             { return 0 }
 func (w *world) StoreUsable() bool              { return !w.unusable }
 func (w *world) StoreStable(time.Duration) bool { return true }
 func (w *world) Release(c snapshot.Claim)       { w.calls = append(w.calls, "release "+string(c.Room)) }

@@ -11,7 +11,7 @@ import (
 
 // archiveLists records which incarnations of each name were archived.
 type archiveLists struct {
-	receipts snapshot.Receipts // nil if the store keeps none
+	receipts snapshot.Receipts
 }
 
 // archivesFor is how long the store records which incarnations of a name were archived.
@@ -22,9 +22,6 @@ func archiveListOf(id wire.RoomID) wire.RoomID { return id + "/archived" }
 
 // add records that an incarnation is about to be archived.
 func (a archiveLists) add(ctx context.Context, c snapshot.Claim) error {
-	if a.receipts == nil {
-		return nil
-	}
 	return a.receipts.AddReceipts(ctx, archiveListOf(c.Room), snapshot.ReceiptBatch{
 		ID: uint64(c.Epoch), Expires: time.Now().Add(archivesFor).Truncate(time.Millisecond),
 		Data: binary.BigEndian.AppendUint64(nil, uint64(c.Incarnation)),
@@ -33,9 +30,6 @@ func (a archiveLists) add(ctx context.Context, c snapshot.Claim) error {
 
 // incarnationsOf returns the incarnations of a name that may be archived.
 func (a archiveLists) incarnationsOf(ctx context.Context, id wire.RoomID) (all []wire.Incarnation, err error) {
-	if a.receipts == nil {
-		return nil, nil
-	}
 	batches, err := a.receipts.LoadReceipts(ctx, archiveListOf(id), func(uint64) bool { return false })
 	for _, b := range batches {
 		if len(b.Data) == 8 {

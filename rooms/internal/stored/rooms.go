@@ -98,7 +98,7 @@ type Rooms struct {
 
 // New returns the stored rooms of cfg.Store.
 func New(cfg Config) *Rooms {
-	return &Rooms{cfg: cfg, archived: archiveLists{snapshot.ReceiptsOf(cfg.Store)}}
+	return &Rooms{cfg: cfg, archived: archiveLists{cfg.Store}}
 }
 
 // call calls f within the limit on operators' requests, and converts store errors for the response.
