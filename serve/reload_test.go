@@ -4,6 +4,7 @@ package serve
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"os"
 	"os/exec"
@@ -15,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/limpet-games/limpet/client"
+	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/internal/testkit/wait"
 )
@@ -345,12 +347,16 @@ func TestACopyBringsBackWhatARollbackLoses(t *testing.T) {
 	ann := m.join(client.NewGuest, 0)
 	ann.play("v2", "")
 	ann.save()
-	m.run(1, "no room has such a copy", "data", "restore", "count", "--from", "kept", "--yes")
+	m.run(1, "pass its ID to --before", "data", "restore", "count", "--from", "kept", "--yes")
 	m.run(1, "--undo --accept lost:count", "rollout", "--undo")
 	m.run(0, "1 would lose data", "rollout", "--undo", "--accept", "lost:count")
 
 	m.upload("mygame", variant{Version: "v3"})
 	m.run(0, "build v3 is running", "rollout", "--watch-for", "1ms")
-	m.run(0, "1 room changed", "data", "restore", "count", "--from", "kept", "--yes")
+	var list api.ChangeList
+	if err := json.Unmarshal([]byte(m.run(0, "rollback", "data", "changes", "--json")), &list); err != nil {
+		t.Fatal(err)
+	}
+	m.run(0, "1 room changed", "data", "restore", "count", "--before", list.Changes[1].ID, "--yes")
 	ann.play("v3", "")
 }

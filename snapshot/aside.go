@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -293,11 +294,8 @@ func write(ctx context.Context, s Store, c Claim, data []byte, j Journal) error 
 }
 
 func loadOne(ctx context.Context, s Store, room wire.RoomID) (l LoadResult, err error) {
-	all, err := s.Load(ctx, []wire.RoomID{room})
-	if err == nil {
-		l, err = all[0], all[0].Err
-	}
-	if err != nil {
+	l, err = LoadOne(ctx, s, room)
+	if err := cmp.Or(err, l.Err); err != nil {
 		return l, fmt.Errorf("load %s: %w", room, err)
 	}
 	return l, nil

@@ -62,3 +62,12 @@ func LoadBatch(ctx context.Context, s Loader, batch []Entry) ([]LoadResult, erro
 	}
 	return s.Load(ctx, rooms)
 }
+
+// LoadOne loads one room.
+func LoadOne(ctx context.Context, s Loader, room wire.RoomID) (LoadResult, error) {
+	all, err := s.Load(ctx, []wire.RoomID{room})
+	if err != nil {
+		return LoadResult{}, err
+	}
+	return all[0], nil
+}

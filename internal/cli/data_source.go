@@ -22,7 +22,7 @@ type source = restore.Source
 func (d *dataCommand) openSource(ctx context.Context, kind string) (source, error) {
 	name := d.from
 	switch info, err := os.Stat(name); {
-	case err != nil || name == api.FromKept:
+	case err != nil:
 	case info.IsDir():
 		return d.openDirectory(ctx, name, kind)
 	default:
@@ -34,8 +34,11 @@ func (d *dataCommand) openSource(ctx context.Context, kind string) (source, erro
 		}
 		return restore.FromCluster(d.Data(), api.FromStore, name), nil
 	}
-	if name == "" || name == api.FromKept {
+	if name == "" {
 		return restore.FromCluster(d.Data(), name, ""), nil
+	}
+	if name == "kept" {
+		return source{}, errors.New("--from kept is gone: find the deploy with limpet data changes, and pass its ID to --before")
 	}
 	at, err := flags.ParseTime(name, time.Now())
 	if err != nil {

@@ -2,6 +2,7 @@ package host
 
 import (
 	"bytes"
+	"context"
 	"database/sql"
 	"encoding/json"
 	"errors"
@@ -10,11 +11,14 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/rehearsal"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/copies"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 	"github.com/limpet-games/limpet/wire"
@@ -210,6 +214,51 @@ func TestReplayOfAClosedRoom(t *testing.T) {
 		t.Errorf("status %d: %s", status, &out)
 	}
 }
+
+func TestReplayOfACopy(t *testing.T) {
+	kind, ctx := tallyKind(rooms.Journal()), t.Context()
+	dir, room := played(t, kind, 5, 3)
+	replayed := func(args ...string) string {
+		var out bytes.Buffer
+		Command(append([]string{"replay", "--data", dir, string(room)}, args...), &out, &out, kind)
+		return out.String()
+	}
+	want := replayed()
+	store, err := sqlitestore.Open(ctx, dir, sqlitestore.Config{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	loaded, err := snapshot.LoadOne(ctx, store, room)
+	if err != nil {
+		t.Fatal(err)
+	}
+	keeper := copies.New(copies.Config{Store: store, Host: idleHost{}})
+	running, stop := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	wg.Go(func() { _ = keeper.Run(running) }) // it returns nil
+	change := api.Change{Action: "close"}
+	err = keeper.BeforeRemoval(ctx, &change, []snapshot.LoadResult{loaded})
+	stop()
+	wg.Wait()
+	_, closeErr := store.Close(ctx, []snapshot.CloseRequest{{Claim: loaded.Claim}})
+	if err := errors.Join(err, closeErr, store.Shut()); err != nil {
+		t.Fatal(err)
+	}
+	if got := replayed("--before", change.ID); got != want {
+		t.Errorf("the copy replays as\n%s, want\n%s", got, want)
+	}
+	if got := replayed("--before", "other"); !strings.Contains(got, snapshot.ErrNoCopy.Error()) {
+		t.Errorf("for another change: %s", got)
+	}
+}
+
+// idleHost is a host without rooms, on an empty store.
+type idleHost struct{ copies.Host }
+
+func (idleHost) Now() time.Time     { return time.Now() }
+func (idleHost) Author() uint64     { return 0 }
+func (idleHost) OtherBuilds() bool  { return false }
+func (idleHost) StoreFill() float64 { return 0 }
 
 func TestReplayToAMessage(t *testing.T) {
 	journaled, room := played(t, tallyKind(rooms.Journal()), 5, 3)

@@ -54,6 +54,7 @@ func errNotServed(kind string, kinds map[string]rooms.Kind) error {
 func replay(program string, args []string, out, errOut io.Writer, kinds map[string]rooms.Kind) int {
 	var s storeFlags
 	var states, ticks bool
+	var before string
 	to := 0
 	f := flags.New(program,
 		"Replays a room's journal from its checkpoint, read-only, and prints each event as a JSON line. limpet "+
@@ -63,6 +64,7 @@ func replay(program string, args []string, out, errOut io.Writer, kinds map[stri
 	s.register(f)
 	f.Int(&to, "to", 0, 0, min(1<<53, math.MaxInt),
 		"stop at this message number, which the journal must contain; 0 replays everything")
+	f.String(&before, "before", "", "ID", "replay the room's copy from before this change, as limpet data changes lists it")
 	f.Bool(&states, "state", "print the handler's state before each event")
 	f.Bool(&ticks, "ticks", "also print ticks")
 	if status, ok := f.Parse(args); !ok {
@@ -84,7 +86,7 @@ func replay(program string, args []string, out, errOut io.Writer, kinds map[stri
 		return f.Bad(err)
 	}
 	defer store.Shut()
-	p := replayer{out: json.NewEncoder(out), states: states, ticks: ticks, to: wire.Seq(to)}
+	p := replayer{out: json.NewEncoder(out), states: states, ticks: ticks, change: before, to: wire.Seq(to)}
 	if err := p.run(store, kinds, room); err != nil {
 		fmt.Fprintf(errOut, "%s: %v\n", program, err)
 		return 1
@@ -95,14 +97,23 @@ func replay(program string, args []string, out, errOut io.Writer, kinds map[stri
 type replayer struct {
 	out           *json.Encoder
 	states, ticks bool
+	change        string // the ID of the change whose copy is replayed, or "" for the current state
 	to            wire.Seq
 	began         bool // an entry or tick was seen
+}
+
+func (p *replayer) load(ctx context.Context, store snapshot.Store, room wire.RoomID) (snapshot.LoadResult, error) {
+	if p.change == "" {
+		return snapshot.LoadOne(ctx, store, room)
+	}
+	c, err := copies.New(copies.Config{Store: store}).Before(ctx, room, p.change)
+	return c.Loaded(), err
 }
 
 func (p *replayer) run(store snapshot.Store, kinds map[string]rooms.Kind, room wire.RoomID) error {
 	ctx, cancel := context.WithTimeout(context.Background(), rehearser.StoreTimeout)
 	defer cancel()
-	loaded, err := copies.New(copies.Config{Store: store}).LoadNamed(ctx, room)
+	loaded, err := p.load(ctx, store, room)
 	if err == nil {
 		err = loaded.Err
 	}

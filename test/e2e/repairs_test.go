@@ -208,7 +208,7 @@ func TestOneProcedureRepairsSixBadDeploys(t *testing.T) {
 }
 
 // The rollback loses data too, and Bob has a copy with lost data from an earlier deploy.
-func TestKeptMeansTheDeployThatWasRolledBack(t *testing.T) {
+func TestRestoreTakesBackOneOfTwoEqualDeploys(t *testing.T) {
 	forMishapsOn(t, []string{"SQLite"}, func(m *mishaps) {
 		m.play("bob")
 		for _, player := range []string{"bob", "ann"} {
@@ -219,7 +219,9 @@ func TestKeptMeansTheDeployThatWasRolledBack(t *testing.T) {
 			s.Friends, s.Items["gem"] = append(s.Friends, ""), s.Items["gem"]+1
 			m.deploy("good", inPlace)
 			m.visit(player)
-			m.repair("--field", "Gold", "--from", "kept")
+			var list api.ChangeList
+			m.decode(&list, "data", "changes")
+			m.repair("--field", "Gold", "--before", list.Changes[1].ID) // the latest is its rollback
 			m.play(player)
 		}
 	})

@@ -379,7 +379,7 @@ func (c *cell) findKept() {
 		var failed api.FailedCalls
 		err := c.s.get(c.s.gateways[0], "/v1/failed?room="+room, &failed)
 		broken := err != nil && strings.Contains(err.Error(), wire.CodeRoomBroken.String())
-		copied := strings.Contains(c.s.callNode(c.s.gateways[0], http.MethodGet, "/v1/aside", "", "").body, `"`+room+`"`)
+		copied := len(c.s.copiesOf(c.s.r, room, api.CauseLoss, api.CauseEnd)) > 0
 		if len(failed.Calls) > 0 || broken || copied {
 			c.customs.mu.Lock()
 			c.customs.fates[c.id] = crateKept

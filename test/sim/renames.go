@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/snapshot"
 )
 
 // purse earns one coin for each message, and for each command but "{}" and "pay". It responds with its coins.
@@ -48,7 +48,7 @@ type (
 )
 
 // renames runs builds that keep a room's coins in different fields, without a rehearsal. A room that has lost coins must
-// have an original. While no host stops or fails, a room loses none, because the build that has saved it still runs.
+// have a copy. While no host stops or fails, a room loses none, because the build that has saved it still runs.
 type renames struct{ s *simulation }
 
 func newRenames(s *simulation, _ random) workload {
@@ -98,12 +98,19 @@ func (w renames) use(ctx context.Context, r random, room string) {
 	if !w.s.query(r, room, "{}", &has) || has == earned {
 		return
 	}
-	var list struct{ Rooms []snapshot.Kept }
-	res := w.s.retry(r, http.MethodGet, "/v1/aside", "", "")
-	kept := json.Unmarshal([]byte(res.body), &list) == nil &&
-		slices.ContainsFunc(list.Rooms, func(k snapshot.Kept) bool { return string(k.Room) == room })
-	if room == "unchanged/a" || !kept && w.s.rollbacks.noneSince(w.s.history.start) { // a rollback can lose an original
-		w.s.failf(room, "it has %d of %d coins, and the archives are %s", has, earned, res)
+	copies := w.s.copiesOf(r, room, api.CauseLoss)
+	if room == "unchanged/a" || len(copies) == 0 && w.s.rollbacks.noneSince(w.s.history.start) { // a rollback can lose a copy
+		w.s.failf(room, "it has %d of %d coins, and the copies %+v", has, earned, copies)
 	}
 	w.s.count("lossy deploys", 1)
+}
+
+// copiesOf returns the copies that a room has for one of the causes, the oldest first.
+func (s *simulation) copiesOf(r random, room string, causes ...api.Cause) []api.Copy {
+	var page api.CopiesPage
+	res := s.retry(r, http.MethodPost, "/v1/data/copies", "", fmt.Sprintf(`{"room":%q}`, room))
+	if json.Unmarshal([]byte(res.body), &page) != nil || len(page.Rooms) == 0 {
+		return nil
+	}
+	return slices.DeleteFunc(page.Rooms[0].Copies, func(c api.Copy) bool { return !slices.Contains(causes, c.Cause) })
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -36,12 +35,7 @@ func TestScriptedRoomThatANewBuildClosesCanBePutBack(t *testing.T) {
 		s.replace(upgraded)
 		time.Sleep(propagationTime)
 
-		var archived struct{ Rooms []snapshot.Kept }
-		s.must(s.get(old, "/v1/aside", &archived))
-		if len(archived.Rooms) != 1 {
-			s.t.Fatalf("the archived rooms are %s", mustJSON(archived))
-		}
-		s.request(http.MethodPost, "/v1/put-back", fmt.Sprintf(`{"room":%q}`, archived.Rooms[0].As))
+		s.request(http.MethodPost, "/v1/data/bring-back", fmt.Sprintf(`{"room":%q}`, room))
 		time.Sleep(time.Minute)
 		s.wantNotes(room, "treasure", "sent: <nil>, <nil>", "gift: <nil>") // the offer is still open
 		s.wantNotes("pad/p", "gift")

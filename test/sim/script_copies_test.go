@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -45,12 +46,17 @@ func TestScriptedDeployHasACopyOfEachRoomThatItRuns(t *testing.T) {
 			s.command(room, "1")
 		}
 
+		var list api.ChangeList
+		s.must(s.get(s.gateways[0], "/v1/changes", &list))
+		deploy := list.Changes[1].ID // the latest is its rollback
 		for _, room := range touched {
-			if got := s.exported(api.ExportOrder{Room: room, Field: "Gold", From: api.FromKept}); string(got.State) != "2" {
+			copies := s.copiesOf(s.r, room, api.CauseDeploy)
+			first := copies[slices.IndexFunc(copies, func(c api.Copy) bool { return c.Change == deploy })]
+			if got := s.exported(api.ExportOrder{Room: room, Field: "Gold", Copy: first.Key}); string(got.State) != "2" {
 				s.t.Errorf("%s had %s coins before the deploy, want 2", room, got.State)
 			}
 		}
-		found := s.request(http.MethodPost, "/v1/data/copies", fmt.Sprintf(`{"kind":"purse","change":%q}`, api.FromKept))
+		found := s.request(http.MethodPost, "/v1/data/copies", fmt.Sprintf(`{"kind":"purse","change":%q}`, deploy))
 		if strings.Contains(found, "purse/away") || strings.Count(found, `"after"`) != len(touched) {
 			s.t.Errorf("the deploy has touched %s", found)
 		}

@@ -94,8 +94,8 @@ func TestScriptedImportInARollback(t *testing.T) {
 	}
 }
 
-// The copy that an import keeps is no sign of lost data, and expires like other originals.
-func TestScriptedImportKeepsOneQuietOriginal(t *testing.T) {
+// The copy that an import keeps is no sign of lost data.
+func TestScriptedImportKeepsQuietCopies(t *testing.T) {
 	runScript(t, 1, func(s *script) {
 		s.serve(crateKind(s.simulation, "crate", rooms.Journal()))
 		s.createRoom("crate/a")
@@ -104,9 +104,9 @@ func TestScriptedImportKeepsOneQuietOriginal(t *testing.T) {
 		}
 		time.Sleep(70 * time.Second) // until the first sweep
 		kept := s.request(http.MethodPost, "/v1/data/export", `{"room":"crate/a","field":"Label","from":"import"}`)
-		list := s.request(http.MethodGet, "/v1/aside", "")
-		if p := s.problem("originals_kept"); p.Count > 0 || !strings.Contains(kept, `"two"`) || strings.Count(list, `"expires"`) != 1 {
-			t.Errorf("the hint is %s, the previous state %s, and the archives are %s", mustJSON(p), kept, list)
+		copies := s.copiesOf(s.r, "crate/a", api.CauseEdit)
+		if p := s.problem("originals_kept"); p.Count > 0 || !strings.Contains(kept, `"two"`) || len(copies) != 3 {
+			t.Errorf("the hint is %s, the previous state %s, and the copies are %s", mustJSON(p), kept, mustJSON(copies))
 		}
 	})
 }

@@ -1,10 +1,8 @@
 package sim
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -12,7 +10,6 @@ import (
 
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/snapshot"
 )
 
 // purses has two builds. The second has renamed the field of the kinds "purse" and "logged-purse".
@@ -69,8 +66,8 @@ func (s *script) problem(code string) api.Problem {
 	return api.Problem{}
 }
 
-// wantOriginals rolls back to the first build. It checks that exactly the given purses have an original, and that the
-// runbook's steps bring their two coins back.
+// wantOriginals rolls back to the first build. It checks that exactly the given purses have a copy with lost data, and
+// that they return from it with their two coins.
 func (s *script) wantOriginals(w *purses, purses ...string) {
 	s.t.Helper()
 	w.second.Store(false)
@@ -82,22 +79,20 @@ func (s *script) wantOriginals(w *purses, purses ...string) {
 	if p := s.problem("originals_kept"); p.Count != len(purses) || s.problem("data_lost").Count > 0 {
 		s.t.Errorf("after the rollback, the hint is %s", mustJSON(p))
 	}
-	var list struct{ Rooms []snapshot.Kept }
-	s.must(json.Unmarshal([]byte(s.request(http.MethodGet, "/v1/aside", "")), &list))
-	var got []string
-	for _, k := range list.Rooms {
-		got = append(got, string(k.Room))
-		if gold := s.request(http.MethodPost, "/v1/data/export", fmt.Sprintf(`{"room":%q,"from":"kept","field":"Gold"}`, k.Room)); !strings.Contains(gold, `"state":2`) {
-			s.t.Errorf("the kept state of %s is %s, want 2 coins", k.Room, gold)
+	for _, room := range purses {
+		copies := s.copiesOf(s.r, room, api.CauseLoss)
+		if len(copies) != 1 {
+			s.t.Fatalf("%s has the copies %s, want one", room, mustJSON(copies))
 		}
-		s.request(http.MethodPost, "/v1/set-aside", fmt.Sprintf(`{"room":%q}`, k.Room))
-		s.request(http.MethodPost, "/v1/put-back", fmt.Sprintf(`{"room":%q}`, k.As))
-		if coins := s.command(string(k.Room), "{}"); coins != "2" || k.Expires.Sub(k.At) != 7*24*time.Hour {
-			s.t.Errorf("%s came back with %s coins, want 2", mustJSON(k), coins)
+		kept := copies[0]
+		if got := s.exported(api.ExportOrder{Room: room, Copy: kept.Key, Field: "Gold"}); string(got.State) != "2" {
+			s.t.Errorf("the copy of %s has %s coins, want 2", room, got.State)
 		}
-	}
-	if !slices.Equal(got, purses) {
-		s.t.Errorf("there are originals of %q, want %q", got, purses)
+		s.request(http.MethodPost, "/v1/set-aside", fmt.Sprintf(`{"room":%q}`, room))
+		s.request(http.MethodPost, "/v1/data/bring-back", string(mustJSON(api.BringBackOrder{Room: room, Copy: kept.Key})))
+		if coins := s.command(room, "{}"); coins != "2" || kept.Expires.Sub(kept.Time) < api.CopiesKeptFor {
+			s.t.Errorf("%s came back from %s with %s coins, want 2", room, mustJSON(kept), coins)
+		}
 	}
 }
 

@@ -252,8 +252,12 @@ func TestScriptedNewBuildClosesAUsersRoom(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		s.replace(s.hosts[0])
-		if got := s.exported(api.ExportOrder{Room: "home/commuter", From: api.FromKept}); string(got.State) != "1" {
-			s.t.Errorf("the original has the state %s, want 1", got.State)
+		ends := s.copiesOf(s.r, "home/commuter", api.CauseEnd)
+		if len(ends) != 1 {
+			s.t.Fatalf("the copies from its end are %s", mustJSON(ends))
+		}
+		if got := s.exported(api.ExportOrder{Room: "home/commuter", Copy: ends[0].Key}); string(got.State) != "1" {
+			s.t.Errorf("the copy has the state %s, want 1", got.State)
 		}
 	})
 }

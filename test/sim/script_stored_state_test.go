@@ -144,7 +144,7 @@ func TestScriptedScansAfterACrash(t *testing.T) {
 		s.store.outages.Add(1)
 		wantFailure("scan", api.ScanOrder{Kind: "book"})
 		wantFailure("export", api.ExportOrder{Room: "book/a", From: api.FromStore})
-		wantFailure("export", api.ExportOrder{Room: "book/a", From: api.FromKept})
+		wantFailure("export", api.ExportOrder{Room: "book/a", From: api.FromImport})
 	})
 }
 

@@ -50,7 +50,6 @@ export function edit(room, backup) {
   $('editor-sources').replaceChildren(
     button('Current', () => attempt(() => read(room))),
     button('Before the last edit', () => attempt(() => offerUndo(room))),
-    button('Kept in a deploy', () => attempt(() => readEarlier(room, 'kept'))),
     button('From a backup', () => attempt(() => askForBackup(room))),
     button('Open a file', () => file.click()),
     button('Download', () => base && download(`${room}.json`, [formatted(base)])));

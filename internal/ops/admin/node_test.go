@@ -216,7 +216,7 @@ func (noUserRooms) Archived(context.Context, api.RoomName) (api.Returning, error
 
 func (noUserRooms) UserRooms(context.Context, api.UserOrder) ([]api.UserRoom, error) { return nil, nil }
 
-func (noUserRooms) DeleteOriginals(context.Context, api.OriginalsOrder) error { return nil }
+func (noUserRooms) DeleteCopies(context.Context, api.DeleteCopiesOrder) error { return nil }
 
 func (noUserRooms) Profiles(context.Context, api.ProfilesOrder) (api.ProfilesPage, error) {
 	return api.ProfilesPage{}, nil

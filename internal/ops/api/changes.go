@@ -100,7 +100,7 @@ type Copy struct {
 type CopiesOrder struct {
 	Room   string `json:"room,omitempty"`
 	Kind   string `json:"kind,omitempty"`
-	Change string `json:"change,omitempty"` // an ID or FromKept: only rooms that this change has touched
+	Change string `json:"change,omitempty"` // an ID: only rooms that this change has touched
 	// Since omits the rooms that are known to be unchanged since then.
 	Since time.Time `json:"since,omitzero"`
 	After string    `json:"after,omitempty"` // Next of the previous page

@@ -33,8 +33,8 @@ type Data interface {
 	Profiles(context.Context, ProfilesOrder) (ProfilesPage, error)
 	// UserRooms lists the rooms of this program's kinds that take part in the export or deletion of a user.
 	UserRooms(context.Context, UserOrder) ([]UserRoom, error)
-	// DeleteOriginals deletes the copies that hosts have kept of rooms.
-	DeleteOriginals(context.Context, OriginalsOrder) error
+	// DeleteCopies deletes the copies that hosts have kept of rooms.
+	DeleteCopies(context.Context, DeleteCopiesOrder) error
 }
 
 // The maximum sizes of a state's JSON.
@@ -46,7 +46,6 @@ const (
 // The values of ExportOrder.From, besides "" for the current state, and an age such as 1d for a backup.
 const (
 	FromStore  = "store"  // as last saved, without starting the room
-	FromKept   = "kept"   // before the deploy that was just rolled back, or has lost data
 	FromImport = "import" // before the latest import
 )
 
@@ -168,10 +167,12 @@ type FailedRoom struct {
 	Error string `json:"error"`
 }
 
-// OriginalsOrder selects the originals of rooms by why they were kept.
-type OriginalsOrder struct {
-	OfImports []string `json:"of_imports"`
-	OfDeploys []string `json:"of_deploys"`
+// DeleteCopiesOrder names the rooms of a user who is being deleted.
+type DeleteCopiesOrder struct {
+	Own []string `json:"of_deploys"` // the user's rooms, which lose all their copies
+	// Mentioning has the global rooms too. They keep their copies, because they are told of the deletion again when one
+	// returns, but lose a stored original from before an import.
+	Mentioning []string `json:"of_imports"`
 }
 
 // UserOrder names a user.

@@ -246,3 +246,32 @@ func (k *Keeper) Delete(ctx context.Context, room wire.RoomID, match func(api.Co
 	}
 	return k.cfg.Store.PutCopies(ctx, deletes)
 }
+
+// Before returns the copy from before a change first touched a room or, if it has lost some of the room's data, from before
+// that. The error may be snapshot.ErrNoCopy. It needs only Config.Store, and not Run.
+func (k *Keeper) Before(ctx context.Context, room wire.RoomID, change string) (Copy, error) {
+	listed, err := k.entriesOf(ctx, []wire.RoomID{room})
+	if err != nil {
+		return Copy{}, err
+	}
+	all := slices.DeleteFunc(listed[0], func(e entry) bool { return e.Change != change })
+	if len(all) == 0 {
+		return Copy{}, snapshot.ErrNoCopy
+	}
+	firstLoss := slices.IndexFunc(all, func(e entry) bool { return e.Cause == api.CauseLoss })
+	return k.load(ctx, all[max(firstLoss, 0)])
+}
+
+// CountLossy counts the copies that the listed rooms have because a build has lost their data, by kind.
+func (k *Keeper) CountLossy(ctx context.Context, listed []snapshot.Entry) (map[string]int64, error) {
+	since := k.now().Add(-KeptFor)
+	recent := slices.DeleteFunc(slices.Clone(listed), func(e snapshot.Entry) bool { return e.Closed || !claimedSince(e, since) })
+	all, err := k.entriesOf(ctx, namesOf(recent))
+	counts := map[string]int64{}
+	for _, e := range slices.Concat(all...) {
+		if e.Cause == api.CauseLoss {
+			counts[e.room.Kind()]++
+		}
+	}
+	return counts, err
+}

@@ -1,11 +1,15 @@
 package copies
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
+	"slices"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
 )
 
 // PendingEdit is an edit that has its copy, but has not taken effect yet. Unless it is confirmed or withdrawn, restores
@@ -84,4 +88,18 @@ func (k *Keeper) Refused(ctx context.Context, change string) {
 
 func (k *Keeper) flagRefused(ctx context.Context, change string) error {
 	return k.changes.flag(ctx, change, func(c *api.Change) *bool { return &c.Refused })
+}
+
+// BeforeImport is the Why of the copy that an import keeps. It is stored, so it must not change.
+const BeforeImport = "an operator has replaced its state"
+
+// BeforeLatestEdit returns the key of the copy from before a room's latest edit, or snapshot.ErrNoCopy.
+func (k *Keeper) BeforeLatestEdit(ctx context.Context, room wire.RoomID) (string, error) {
+	all, _, err := k.withOriginals(ctx, room)
+	for _, e := range slices.Backward(all) {
+		if e.Cause == api.CauseEdit {
+			return e.Key, nil
+		}
+	}
+	return "", cmp.Or(err, snapshot.ErrNoCopy)
 }

@@ -55,16 +55,13 @@ func (k *Keeper) FindCopies(ctx context.Context, o api.CopiesOrder) (_ api.Copie
 	return s.page, cmp.Or(err, ctx.Err())
 }
 
-// findTarget looks up the order's change by its ID, or by api.FromKept.
+// findTarget looks up the order's change by its ID.
 func (s *search) findTarget(ctx context.Context) error {
 	all, err := s.changes.read(ctx)
 	if err != nil {
 		return err
 	}
 	id := s.order.Change
-	if bad, found := badDeploy(s.order.Kind, all); found && id == api.FromKept {
-		id = bad.ID
-	}
 	s.records = &records{keeper: s.Keeper, all: all, targets: map[string]*target{}}
 	if s.target = s.records.target(id); s.target == nil {
 		return wire.Refuse(wire.CodeNoRoom, fmt.Sprintf("no change has the ID %.40q: limpet data changes lists them", id))

@@ -243,32 +243,27 @@ func TestExpiredRoomHasACopyIfItsRetentionWasShortened(t *testing.T) {
 	})
 }
 
-func TestKeptFindsWhatThePreviousBuildHasLost(t *testing.T) {
-	for _, builds := range []string{"v2 lossy v2", "lossy v2 lossy v3", "lossy v2 lossy v2", "v2 lossy v2 lossy v2", "lossy v2 lossy v2 lossy v2"} {
-		inWorld(t, func(w *world) {
-			var k *Keeper
-			var lost string
-			c := w.claim("k/a")
-			for i, build := range strings.Fields(builds) {
-				k = w.host(build)
-				state := fmt.Sprint(i)
-				s := Start{Claim: c, Data: func() (api.StoredCopy, error) { return api.StoredCopy{Claim: c, Data: []byte(state)}, nil }}
-				if build == "lossy" && i > 0 {
-					s.Loss, s.Lost, lost = "no place for Gold", []string{"Gold"}, state
-				}
-				w.must(k.BeforeStart(w.t.Context(), s))
-				w.must(w.start(k, "k/whole", state))
-			}
-			key, err := k.KeyOf(w.t.Context(), c.Room, api.FromKept)
+func TestBeforePrefersTheCopyWithLostData(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.host("v1")
+		c, ctx := w.claim("k/a"), w.t.Context()
+		k := w.host("v2")
+		deploy := w.changes(k)[0].ID
+		wantBefore := func(want string) {
+			got, err := k.Before(ctx, c.Room, deploy)
 			w.must(err)
-			w.want("kept after "+builds, []string{w.state(k, c.Room, key)}, lost)
-
-			_, err = k.KeyOf(w.t.Context(), "k/whole", api.FromKept)
-			if w.changes(k)[1].Action == api.ActionRollback && !errors.Is(err, snapshot.ErrNoCopy) {
-				w.t.Errorf("after %s, a room that has lost nothing would lose its play under the rollback: %v", builds, err)
-			}
-		})
-	}
+			w.want("the copy", []string{string(got.Data)}, want)
+		}
+		if _, err := k.Before(ctx, c.Room, deploy); !errors.Is(err, snapshot.ErrNoCopy) {
+			w.t.Errorf("an untouched room has a copy: %v", err)
+		}
+		w.must(w.start(k, c.Room, "first"))
+		wantBefore("first")
+		time.Sleep(time.Second)
+		c = w.claim(c.Room)
+		w.must(k.Keep(ctx, Copy{Cause: api.CauseLoss, StoredCopy: api.StoredCopy{Claim: c, Data: []byte("diverged")}}))
+		wantBefore("diverged")
+	})
 }
 
 func TestOriginalsAreCopies(t *testing.T) {
@@ -277,24 +272,9 @@ func TestOriginalsAreCopies(t *testing.T) {
 		origin := snapshot.Origin{Room: c.Room, Incarnation: c.Incarnation, At: time.Now(), Expires: time.Now().Add(KeptFor)}
 		_, err := memstore.KeepOriginal(ctx, w, lease.Idle, origin, []byte("original"))
 		w.must(err)
-		key, err := k.KeyOf(ctx, c.Room, api.FromKept)
-		w.must(err)
-		w.want("kept", []string{w.state(k, c.Room, key)}, "original")
-
 		time.Sleep(time.Second)
 		w.must(k.Keep(ctx, Copy{Cause: api.CauseEnd, StoredCopy: api.StoredCopy{Claim: c, Data: []byte("copy")}}))
-		archives, err := k.Archives(ctx, 10)
-		w.must(err)
-		var named []string
-		for _, a := range archives {
-			l, err := k.LoadNamed(ctx, a.As)
-			w.must(err)
-			named = append(named, string(a.As), string(l.Data))
-		}
-		w.want("the archives", named, "k/a~original~aside-1 original k/a~original~aside-2 copy")
-		if _, err := k.KeyOf(ctx, c.Room, api.FromKept); err == nil {
-			w.t.Error("kept guesses between two copies")
-		}
+		w.want("the copies", w.copies(k, c.Room), "original copy")
 		w.must(k.Delete(ctx, c.Room, func(api.Copy) bool { return true }))
 		w.want("the copies after a deletion", w.copies(k, c.Room), "")
 	})

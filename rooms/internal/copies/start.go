@@ -125,7 +125,7 @@ func (k *Keeper) keepLossy(ctx context.Context, s Start) error {
 			return err
 		}
 	}
-	k.cfg.Log.Warn().Str("room", string(room)).Str("why", s.Loss).Str("change", d.ID).Msg("room loses data: its original is archived")
+	k.cfg.Log.Warn().Str("room", string(room)).Str("why", s.Loss).Str("change", d.ID).Msg("room loses data: a copy is kept")
 	k.lossy.WithLabelValues(room.Kind()).Inc()
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -34,7 +34,7 @@ func (r *room) copyOfClosed(claim snapshot.Claim) (keep func(context.Context)) {
 		if err != nil {
 			h.log.Warn().Err(err).Str("room", string(claim.Room)).Msg("failed to keep a copy of a closed room")
 		} else {
-			h.log.Info().Str("room", string(claim.Room)).Msg("room has closed: its original is archived")
+			h.log.Info().Str("room", string(claim.Room)).Msg("room has closed: a copy is kept")
 		}
 	}
 }

@@ -148,11 +148,10 @@ func (r *removal) describe(ctx context.Context, e snapshot.Entry) api.SavedRoom 
 
 // Get describes one stored room, with its members and state.
 func (s *Service) Get(ctx context.Context, id wire.RoomID) (d api.SavedDetail, err error) {
-	l, err := s.cfg.Copies.LoadNamed(ctx, id)
+	l, err := snapshot.LoadOne(ctx, s.cfg.Store, id)
 	if err != nil {
 		return d, err
 	}
-	l.Claim.Room, l.Holder = id, cmp.Or(l.Holder, lease.Idle) // for a copy
 	if l.Closed || l.Claim.Epoch == 0 {
 		return d, cmp.Or(l.Err, snapshot.ErrNoRoom)
 	}

@@ -43,16 +43,6 @@ func (s *Rooms) PutBack(ctx context.Context, as wire.RoomID) (wire.RoomID, error
 	if !snapshot.IsAside(as) {
 		return "", wire.Refuse(wire.CodeBadRequest, "not the name of an archived room; limpet set-aside lists them")
 	}
-	kept, isCopy, err := s.cfg.Copies.Original(ctx, as)
-	if err == nil && isCopy {
-		if err = s.bringBack(ctx, kept); err == nil {
-			s.record(ctx, "put-back", kept.Claim.Room)
-		}
-		return kept.Claim.Room, err
-	}
-	if err != nil {
-		return "", refusal(err)
-	}
 	var id wire.RoomID
 	err = s.retryFenced(ctx, func() (err error) {
 		id, err = snapshot.Unarchive(ctx, s.cfg.Store, as, lease.Released(s.cfg.Node), s.cfg.Claims.NewNonce(),
@@ -61,7 +51,7 @@ func (s *Rooms) PutBack(ctx context.Context, as wire.RoomID) (wire.RoomID, error
 					return nil, err
 				}
 				if snapshot.IsOriginal(as) {
-					state, *j = settleOriginal(o.Incarnation, state, *j)
+					state, *j = settleCopy(o.Incarnation, state, *j)
 				}
 				return s.prepareUnarchived(ctx, c, state, j)
 			})
@@ -92,7 +82,7 @@ func (s *Rooms) Asides(ctx context.Context) ([]snapshot.Kept, error) {
 		return nil, err
 	}
 	defer free()
-	all, err := s.cfg.Copies.Archives(ctx, maxAsides)
+	all, err := snapshot.ListAside(ctx, s.cfg.Store, maxAsides)
 	if err != nil {
 		return nil, refusal(err)
 	}

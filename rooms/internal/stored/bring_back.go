@@ -69,9 +69,6 @@ func (s *Rooms) sourceOf(ctx context.Context, o api.BringBackOrder) (c copies.Co
 // Archived implements api.Data.
 func (s *Rooms) Archived(ctx context.Context, o api.RoomName) (api.Returning, error) {
 	return call(ctx, s.cfg.Host, func(ctx context.Context, as wire.RoomID) (api.Returning, error) {
-		if c, found, err := s.cfg.Copies.Original(ctx, as); found || err != nil {
-			return api.Returning{Room: string(c.Claim.Room), AsOf: c.AsOf()}, err
-		}
 		l, err := s.loadLatest(ctx, as)
 		from, _ := snapshot.ReadOrigin(l.Note)
 		return api.Returning{Room: string(from.Room), AsOf: from.At}, err
@@ -95,7 +92,7 @@ func (s *Rooms) bringBack(ctx context.Context, c copies.Copy) (err error) {
 			}
 		}
 		if next.Incarnation != from.Incarnation {
-			state, *j = settleOriginal(from.Incarnation, state, *j)
+			state, *j = settleCopy(from.Incarnation, state, *j)
 		}
 		return s.prepareUnarchived(ctx, next, state, j)
 	}

@@ -114,11 +114,6 @@ func (s *Rooms) closeAfter(ctx context.Context, id wire.RoomID, reason string, b
 		return err
 	}
 	defer free()
-	if isCopy, err := s.cfg.Copies.DeleteOriginal(ctx, id); err != nil {
-		return refusal(err)
-	} else if isCopy {
-		return nil
-	}
 	if s.isLost(ctx, id) {
 		return s.closeLost(ctx, id, reason)
 	}

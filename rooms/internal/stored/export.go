@@ -101,13 +101,13 @@ func (s *Rooms) load(ctx context.Context, o api.ExportOrder) (l snapshot.LoadRes
 	switch {
 	case o.Backup != nil:
 		l, err = s.unseal(ctx, o.Backup)
-	case o.Copy != "", o.From == api.FromKept, o.From == api.FromImport:
+	case o.Copy != "", o.From == api.FromImport:
 		c, err := s.loadCopy(ctx, o)
 		return c.Loaded(), err
 	case o.From == api.FromStore:
-		l, err = s.cfg.Copies.LoadNamed(ctx, wire.RoomID(o.Room))
+		l, err = snapshot.LoadOne(ctx, s.cfg.Store, wire.RoomID(o.Room))
 	default:
-		err = badRequest("from %.40q: want %s, %s or %s", o.From, api.FromStore, api.FromKept, api.FromImport)
+		err = badRequest("from %.40q: want %s or %s", o.From, api.FromStore, api.FromImport)
 	}
 	if l.Closed {
 		return l, snapshot.ErrNoRoom
@@ -118,7 +118,7 @@ func (s *Rooms) load(ctx context.Context, o api.ExportOrder) (l snapshot.LoadRes
 // loadCopy returns the copy that an order selects.
 func (s *Rooms) loadCopy(ctx context.Context, o api.ExportOrder) (c copies.Copy, err error) {
 	if o.Copy == "" {
-		o.Copy, err = s.cfg.Copies.KeyOf(ctx, wire.RoomID(o.Room), o.From)
+		o.Copy, err = s.cfg.Copies.BeforeLatestEdit(ctx, wire.RoomID(o.Room))
 	}
 	if err == nil {
 		c, err = s.cfg.Copies.Load(ctx, wire.RoomID(o.Room), o.Copy)

@@ -42,9 +42,9 @@ func (s *Rooms) prepareUnarchived(ctx context.Context, c snapshot.Claim, state [
 	return state, s.cfg.Host.Remind(ctx, c, s.cfg.Host.Now().Add(unarchivedDelay))
 }
 
-// settleOriginal returns the state and the journal with which an original of the given incarnation is put back. What this
+// settleCopy returns the state and the journal with which a copy of the given incarnation is put back. What this
 // build cannot read stays as it is, because it may be another build's.
-func settleOriginal(from wire.Incarnation, state []byte, j snapshot.Journal) ([]byte, snapshot.Journal) {
+func settleCopy(from wire.Incarnation, state []byte, j snapshot.Journal) ([]byte, snapshot.Journal) {
 	if len(j.Entries) > 0 {
 		if entries, err := actor.SettleJournal(j.Entries, from); err == nil {
 			j.Entries = entries

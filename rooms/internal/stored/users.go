@@ -41,12 +41,11 @@ func (s *Rooms) Profiles(ctx context.Context, o api.ProfilesOrder) (api.Profiles
 	}, o)
 }
 
-// DeleteOriginals implements api.Data.
-func (s *Rooms) DeleteOriginals(ctx context.Context, o api.OriginalsOrder) error {
-	for _, room := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(o.OfImports, o.OfDeploys)))) {
-		own := slices.Contains(o.OfDeploys, room)
+// DeleteCopies implements api.Data.
+func (s *Rooms) DeleteCopies(ctx context.Context, o api.DeleteCopiesOrder) error {
+	for _, room := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(o.Mentioning, o.Own)))) {
+		own := slices.Contains(o.Own, room)
 		err := s.cfg.Copies.Delete(ctx, wire.RoomID(room), func(c api.Copy) bool {
-			// A global room keeps its copies, because it is told of the deletion again when one returns. 0.10.0 would not do that.
 			ofOldImport := c.Cause == api.CauseEdit && c.Change == ""
 			return own || ofOldImport
 		})

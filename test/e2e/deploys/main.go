@@ -31,11 +31,10 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/admin"
+	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/health"
 	"github.com/limpet-games/limpet/internal/sys/retry"
-	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/test/harness/cluster"
-	"github.com/limpet-games/limpet/wire"
 )
 
 const (
@@ -229,27 +228,20 @@ func (s *server) underLoad(ctx context.Context, deploy func() error) (lost, err 
 	err = deploy()
 	stopTrading()
 	if err == nil {
-		err = s.putBackClosed(ctx)
+		err = s.bringBackClosed(ctx)
 	}
 	return cmp.Or(err, s.checkTraders(ctx), s.checkBots(ctx, before), s.checkRooms(ctx)), nil
 }
 
-// putBackClosed follows the manual for the rooms that a build has closed: each gets its first original back.
-func (s *server) putBackClosed(ctx context.Context) error {
-	out, err := s.run(ctx, "set-aside", "--json")
-	var list struct{ Rooms []snapshot.Kept }
-	if err = cmp.Or(err, json.Unmarshal(out, &list)); err != nil {
+// bringBackClosed follows the manual for the lasting rooms that a build has closed before its rollback.
+func (s *server) bringBackClosed(ctx context.Context) error {
+	out, err := s.run(ctx, "data", "changes", "--json")
+	var list api.ChangeList
+	if err = cmp.Or(err, json.Unmarshal(out, &list)); err != nil || list.Changes[0].Action != api.ActionRollback {
 		return err
 	}
-	slices.SortStableFunc(list.Rooms, func(a, b snapshot.Kept) int { return cmp.Compare(a.Incarnation, b.Incarnation) })
-	repaired := map[wire.RoomID]bool{}
-	for _, k := range list.Rooms {
-		if repaired[k.Room] || !strings.Contains(k.Why, "has closed it") {
-			continue
-		}
-		repaired[k.Room] = true
-		_, _ = s.run(ctx, "close", string(k.Room)) // it exists only if its player has returned
-		if _, err := s.run(ctx, "put-back", string(k.As)); err != nil {
+	for _, kind := range []string{"profile", "name"} {
+		if _, err := s.run(ctx, "data", "restore", kind, "--before", list.Changes[1].ID, "--only", "gone", "--yes"); err != nil {
 			return err
 		}
 	}

@@ -8,13 +8,13 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// An original returns as a new incarnation, because its room has run on. That room has delivered the original's pending
+// A copy returns as a new incarnation, because its room has run on. That room has delivered the copy's pending
 // messages, so they are dropped. It may have run its tasks, so they keep their keys.
 
 // taskKeysKey is the key of saved.TaskKeys.
 const taskKeysKey = 93
 
-// SettleCheckpoint returns the body with which an original without a journal returns. from is its former incarnation.
+// SettleCheckpoint returns the body with which a copy without a journal returns. from is its former incarnation.
 func SettleCheckpoint(body []byte, from wire.Incarnation) ([]byte, error) {
 	fields, _, err := splitMessages(body)
 	if err != nil {
@@ -41,7 +41,7 @@ func SettleCheckpoint(body []byte, from wire.Incarnation) ([]byte, error) {
 	return encMode.Marshal(fields)
 }
 
-// SettleJournal returns the entries with which an original returns. The replay may need the pending messages, so it drops
+// SettleJournal returns the entries with which a copy returns. The replay may need the pending messages, so it drops
 // them at its end.
 func SettleJournal(entries [][]byte, from wire.Incarnation) ([][]byte, error) {
 	last, err := DecodeEntry(0, entries[len(entries)-1])

@@ -2,20 +2,22 @@ package engine
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
 
-// The original has the changes that were only in the previous process's memory.
-func TestHandoverKeepsTheOriginal(t *testing.T) {
+// The copy has the changes that were only in the previous process's memory.
+func TestHandoverKeepsACopy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := tallyKind()
 		k.Durability = rooms.Checkpoint(time.Hour)
@@ -26,23 +28,21 @@ func TestHandoverKeepsTheOriginal(t *testing.T) {
 		if rep, _ := n.Handover.Adoption(); rep.Shared != 1 || n.Supervisor.Failures().Lost != 1 {
 			t.Errorf("adoption is %+v, with failures %+v", rep, n.Supervisor.Failures())
 		}
-		kept, err := n.Stored.Asides(t.Context())
-		if err != nil || len(kept) != 1 {
-			t.Fatalf("the archives are %+v, %v", kept, err)
+		listed, err := n.Copies.List(t.Context(), w.p.room)
+		if err != nil || len(listed) != 1 || listed[0].Cause != api.CauseLoss {
+			t.Fatalf("the copies are %+v, %v", listed, err)
 		}
-		stored, err := n.cfg.Store.Load(t.Context(), []wire.RoomID{kept[0].As, w.p.room})
-		if err == nil {
-			stored[0], err = n.Copies.LoadNamed(t.Context(), kept[0].As)
+		kept, err := n.Copies.Load(t.Context(), w.p.room, listed[0].Key)
+		stored, loadErr := snapshot.LoadOne(t.Context(), n.cfg.Store, w.p.room)
+		if err := errors.Join(err, loadErr); err != nil || bytes.Equal(kept.Data, stored.Data) {
+			t.Fatalf("the copy is only the store's checkpoint, or: %v", err)
 		}
-		if err != nil || bytes.Equal(stored[0].Data, stored[1].Data) || !snapshot.IsOriginal(kept[0].As) {
-			t.Fatalf("%s is only a copy of the store's checkpoint, or: %v", kept[0].As, err)
-		}
-		a, err := LoadStored(map[string]rooms.Kind{k.Name: *w.a.kinds[k.Name]}, kept[0].As, stored[0], nil, nil)
+		a, err := LoadStored(map[string]rooms.Kind{k.Name: *w.a.kinds[k.Name]}, w.p.room, kept.Loaded(), nil, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if a.Len() != 1 || a.Sequence() < 3 {
-			t.Errorf("the original has %d members and ends at message %d, want 1 and all three inputs", a.Len(), a.Sequence())
+			t.Errorf("the copy has %d members and ends at message %d, want 1 and all three inputs", a.Len(), a.Sequence())
 		}
 	})
 }
@@ -72,15 +72,12 @@ func TestClosedRoomHasACopyUnlessItWasShortLived(t *testing.T) {
 			p.input(1, "b")
 			p.input(2, "close")
 			time.Sleep(10 * time.Second)
-			kept, err := h.Stored.Asides(t.Context())
-			if err != nil || (len(kept) == 1) != tc.kept {
-				t.Fatalf("%+v: the archives are %+v, %v", tc, kept, err)
+			back, err := h.Stored.BringBack(t.Context(), api.BringBackOrder{Room: "tally/one"})
+			if err != nil || (back.Room != "") != tc.kept {
+				t.Fatalf("%+v: it returns as %+v, %v", tc, back, err)
 			}
 			if !tc.kept {
 				return
-			}
-			if _, err := h.Stored.PutBack(t.Context(), kept[0].As); err != nil {
-				t.Fatal(err)
 			}
 			activate(t, h.Host, "tally/one", wire.ModeJoin, 0)
 			synctest.Wait()
@@ -91,7 +88,7 @@ func TestClosedRoomHasACopyUnlessItWasShortLived(t *testing.T) {
 	}
 }
 
-func TestClosedOriginalGetsTheOutcomesThatItMissed(t *testing.T) {
+func TestReturningRoomGetsTheOutcomesThatItMissed(t *testing.T) {
 	forMessageClusters(t, func(t *testing.T, c *messageCluster) {
 		c.tell("tally/a", "log")
 		c.tell("tally/b", "log")
@@ -107,12 +104,8 @@ func TestClosedOriginalGetsTheOutcomesThatItMissed(t *testing.T) {
 		c.tell("tally/a", "close")
 		c.unreachable.Store(false)
 		c.settle()
-		kept, err := c.host.Stored.Asides(t.Context())
-		if err != nil || len(kept) != 1 {
-			t.Fatalf("the archives are %+v, %v", kept, err)
-		}
-		if _, err := c.host.Stored.PutBack(t.Context(), kept[0].As); err != nil {
-			t.Fatal(err)
+		if back, err := c.host.Stored.BringBack(t.Context(), api.BringBackOrder{Room: "tally/a"}); err != nil || back.Room == "" {
+			t.Fatalf("it returns as %+v, %v", back, err)
 		}
 		c.settle()
 		c.wantLog("tally/a", "reply  no") // the deferred message is still open
