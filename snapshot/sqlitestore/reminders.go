@@ -10,7 +10,7 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// reminders is not covered by the schema version: older builds ignore these tables.
+// reminders is not covered by the schema version.
 const reminders = `
 CREATE TABLE IF NOT EXISTS reminder (
 	name TEXT NOT NULL,

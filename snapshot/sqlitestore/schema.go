@@ -62,18 +62,8 @@ CREATE TABLE lease (
 CREATE TABLE mark (one INTEGER PRIMARY KEY CHECK (one = 1), value TEXT NOT NULL);
 `
 
-// A layout says which of the parts a file has that the schema version does not cover. Open adds the missing ones.
-type layout int
-
-const (
-	withSpool     layout = 1 // since 0.10.0
-	withWitnesses layout = 2 // since 0.11.0
-)
-
-func readLayout(q *conn) (l layout, err error) {
-	err = q.QueryRow("SELECT count(*) FROM sqlite_schema WHERE name IN ('spool', '_witness')").Scan((*int)(&l))
-	return l, err
-}
+// sideTables creates the tables of what is not a room, unless they exist.
+const sideTables = reminders + tables + receipts + roomCopies
 
 // createTables creates the tables that a file lacks. It rejects a file with another schema version, and an empty one that
 // has been used.
@@ -82,36 +72,16 @@ func createTables(tx *conn, used bool) error {
 	if err := tx.QueryRow("PRAGMA user_version").Scan(&have); err != nil {
 		return err
 	}
-	l, err := readLayout(tx)
-	if err != nil {
-		return err
-	}
-	var hasOlderTrigger bool
-	if err := tx.QueryRow(selectHasOlderTrigger).Scan(&hasOlderTrigger); err != nil {
-		return err
-	}
-	script, isNew := reminders+tables+receipts+roomCopies, have == 0
 	switch {
-	case isNew && used:
-		return errVanished
-	case isNew:
-		script = schema + fmt.Sprintf("PRAGMA user_version = %d; INSERT INTO mark VALUES (1, '%s');", schemaVersion, rand.Text()) + script
-	case have != schemaVersion:
+	case have == schemaVersion:
+		return migrate(tx)
+	case have != 0:
 		return checkVersion(have)
+	case used:
+		return errVanished
 	}
-	if l < withSpool {
-		script += spoolSchema
-	}
-	if l < withWitnesses || hasOlderTrigger {
-		script += spoolTrigger
-	}
-	if l < withWitnesses {
-		script += witnessSchema
-	}
-	if isNew {
-		script += insertAllWitnessed
-	}
-	return tx.Script(script)
+	identity := fmt.Sprintf("PRAGMA user_version = %d; INSERT INTO mark VALUES (1, '%s');", schemaVersion, rand.Text())
+	return tx.Script(schema + identity + sideTables + spoolSchema + spoolTrigger + witnessSchema + insertAllWitnessed)
 }
 
 // queryer is a transaction or a pool.

@@ -56,9 +56,8 @@ type spool struct {
 	flushSize int           // their number when it began
 
 	// The current transaction.
-	used    bool // it has checked that the ring exists, and may have changed it or the drafts
-	refused bool // it has found the lease of a process that knows no spool
-	added   int  // records
+	used  bool // it has checked that the ring exists, and may have changed it or the drafts
+	added int  // records
 }
 
 func newSpool(clock func() int64, damage *damageLog) *spool {
@@ -123,18 +122,14 @@ func (s *spool) draft(tx *conn, c snapshot.Claim, size int) (d *draft, verdict, 
 	}
 	s.writes[c.Room]++
 	fits := size <= maxSpoolWrite && len(s.drafts) < maxSpooled
-	admits := !s.refused && !s.damage.blocking.Load()
-	if fits && admits && s.busy(s.writes[c.Room]) {
+	if fits && !s.damage.blocking.Load() && s.busy(s.writes[c.Room]) {
 		err = s.admit(tx, d)
 	}
 	return d, nil, err
 }
 
-// admit starts to spool a room, unless a process that knows no spool uses the file.
+// admit starts to spool a room.
 func (s *spool) admit(tx *conn, d *draft) error {
-	if err := tx.QueryRow(selectOlderLease, s.clock()).Scan(&s.refused); err != nil || s.refused {
-		return err
-	}
 	if s.ring == nil {
 		r, err := newRing(tx, s.clock)
 		if err != nil {
@@ -273,7 +268,7 @@ func (s *spool) end(committed bool) {
 	if s.used && !committed {
 		s.forget()
 	}
-	s.used, s.refused, s.added = false, false, 0
+	s.used, s.added = false, 0
 }
 
 // beginFlush also applies a spool that another process has abandoned.

@@ -1,21 +1,14 @@
 package sqlitestore
 
-import (
-	"context"
-	"fmt"
-
-	"github.com/limpet-games/limpet/internal/storedump"
-)
-
 // spoolSchema, like reminders, is not covered by the schema version.
 //
 // A row of spool holds several records: see framedData. A record counts while its room is in spooled, unless the room's rows
 // already have it. In spool_writer, seen is the time of a write that the writer's rows must have.
 //
-// Deleting a row of spool_writer applies that writer's records. This is SQL because it must also run in the processes of
-// releases that know no spool. Their leases reveal them: only builds with a spool keep lease.spools equal to lease.seen. A
-// lease passes between builds in a handover.
-var spoolSchema = fmt.Sprintf(`
+// Deleting a row of spool_writer applies that writer's records. That is a trigger, so that an export or a person
+// with the sqlite3 shell can do it too. Hosts keep lease.spools equal to lease.seen, because those of 0.13.0 spool nothing
+// beside a lease in which they differ.
+const spoolSchema = `
 ALTER TABLE lease ADD COLUMN spools INTEGER NOT NULL DEFAULT 0;
 CREATE TABLE spool_writer (id INTEGER PRIMARY KEY AUTOINCREMENT, seen INTEGER NOT NULL);
 CREATE TABLE spooled (key INTEGER PRIMARY KEY AUTOINCREMENT, name TEXT NOT NULL UNIQUE, writer INTEGER NOT NULL);
@@ -26,18 +19,9 @@ CREATE TRIGGER spool_save_row INSTEAD OF INSERT ON spool_save BEGIN
 	UPDATE room SET seq = new.seq, base = new.base, prev = data, data = new.data
 	WHERE name = (SELECT name FROM spooled WHERE key = new.key) AND seq < new.seq;
 END;
+`
 
-CREATE TRIGGER spool_older_lease AFTER INSERT ON lease WHEN %[1]s BEGIN DELETE FROM spool_writer; END;
-CREATE TRIGGER spool_older_renewal AFTER UPDATE ON lease WHEN %[1]s BEGIN DELETE FROM spool_writer; END;
-CREATE TRIGGER spool_older_claim BEFORE UPDATE OF epoch, closed ON room WHEN EXISTS (SELECT 1 FROM spooled WHERE name = old.name) BEGIN
-	SELECT RAISE(ABORT, 'the room has spooled writes: take or renew a lease first');
-END;
-`, olderLease("new"))
-
-// selectHasOlderTrigger finds the trigger of releases up to 0.12.0. It takes the last rows for the latest, which they are not in a ring.
-const selectHasOlderTrigger = "SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE name = 'spool_apply' AND sql LIKE '%ORDER BY s.id DESC%')"
-
-// spoolTrigger replaces that of earlier releases. It avoids syntax that makes tools before SQLite 3.38 reject the file, and
+// spoolTrigger applies a spool. It avoids syntax that makes tools before SQLite 3.38 reject the file, and
 // verifies no checksums.
 const spoolTrigger = `
 DROP TRIGGER IF EXISTS spool_apply;
@@ -63,22 +47,3 @@ CREATE TRIGGER spool_apply BEFORE DELETE ON spool_writer BEGIN
 	DELETE FROM spooled WHERE writer = old.id;
 END;
 `
-
-// olderLease returns the condition that a lease belongs to a process that knows no spool.
-func olderLease(row string) string {
-	return fmt.Sprintf("%[1]s.spools != %[1]s.seen AND %[1]s.expires > 0 AND %[1]s.expires - %[1]s.seen <= %d", row, storedump.MaxProcessLease.Milliseconds())
-}
-
-var selectOlderLease = "SELECT EXISTS (SELECT 1 FROM lease WHERE expires > ? AND " + olderLease("lease") + ")"
-
-const selectHasSpool = "SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE name = 'spool')"
-
-// applySpool applies all records of a database that no host uses, and that may have no spool.
-func applySpool(ctx context.Context, db execer) error {
-	var exists bool
-	err := db.QueryRowContext(ctx, selectHasSpool).Scan(&exists)
-	if err == nil && exists {
-		_, err = db.ExecContext(ctx, "DELETE FROM spool_writer")
-	}
-	return err
-}

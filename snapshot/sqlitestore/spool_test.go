@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"reflect"
 	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -313,47 +312,6 @@ func TestSpoolIsAppliedAfterItsProcess(t *testing.T) {
 	}
 }
 
-// The statements are those of 0.9.0.
-func TestOlderHostsFindTheirRoomsUpToDate(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s, claims := spooledTo(t, t.TempDir(), 4)
-		older := func(query string, args ...any) error { _, err := s.write.Exec(query, args...); return err }
-		expect := func(when string, seq uint64, rooms int) {
-			t.Helper()
-			if n := count(t, s, fmt.Sprintf("room WHERE data = CAST('%d' AS BLOB)", seq)); n != rooms {
-				t.Fatalf("%s, %d rows have checkpoint %d", when, n, seq)
-			}
-		}
-		save := func(from, to uint64) {
-			for seq := from; seq <= to; seq++ {
-				must(t, saveAll(t.Context(), s, claims, seq))
-			}
-		}
-		const takeLease = "INSERT INTO lease (holder, expires, seen) VALUES (?, ?, ?) ON CONFLICT DO NOTHING"
-		must(t, older(takeLease, "confirmed/k/3", nowMS()+1e12, nowMS()))
-		expect("after a lease that records a fact", 4, 0)
-		for _, change := range []string{"epoch = epoch + 1, nonce = 1, created = 0, holder = 'old#1/1', seq = 0", "closed = 1, base = 0, data = NULL"} {
-			if err := older("UPDATE room SET "+change+" WHERE name = ?", string(claims[0].Room)); err == nil || !strings.Contains(err.Error(), "spooled") {
-				t.Errorf("%s, without a lease: %v", change, err)
-			}
-		}
-		must(t, older(takeLease, "old#1/1", nowMS()+3000, nowMS()))
-		expect("after its lease", 4, childRooms)
-		save(5, 9)
-		expect("during its lease", 9, childRooms)
-		time.Sleep(time.Minute)
-		save(10, 15)
-		expect("after its lease has expired", 15, 0)
-		must(t, older("UPDATE lease SET expires = ?, seen = ? WHERE holder = ?", nowMS()+3000, nowMS(), "host#1/1"))
-		expect("after it has inherited this host's lease", 15, childRooms)
-		save(16, 20)
-		expect("while it has that", 20, childRooms)
-		must(t, s.RenewLease(t.Context(), "host#1/1", time.Hour))
-		save(21, 25)
-		expect("after it has passed the lease back", 25, 0)
-	})
-}
-
 func TestReadersSeeTheSpool(t *testing.T) {
 	ctx, dir, file := wait.Context(t), t.TempDir(), filepath.Join(t.TempDir(), FileName)
 	s, claims := spooledTo(t, dir, 4)
@@ -388,8 +346,7 @@ func TestReadersSeeTheSpool(t *testing.T) {
 func TestFileWithoutASpool(t *testing.T) {
 	ctx, dir := wait.Context(t), t.TempDir()
 	s, claims := hosted(t, dir)
-	_, err := s.write.Exec(dropWitnesses + `DROP TRIGGER spool_older_lease; DROP TRIGGER spool_older_renewal; DROP TRIGGER spool_older_claim;
-		DROP VIEW spool_save; DROP TABLE spool_writer; DROP TABLE spool; DROP TABLE spooled; ALTER TABLE lease DROP COLUMN spools`)
+	_, err := s.write.Exec(dropWitnesses + `DROP VIEW spool_save; DROP TABLE spool_writer; DROP TABLE spool; DROP TABLE spooled; ALTER TABLE lease DROP COLUMN spools`)
 	must(t, errors.Join(err, s.Shut(), Backup(ctx, dir, filepath.Join(t.TempDir(), "backup"))))
 	for _, open := range []func(context.Context, string, Config) (*Store, error){OpenReadOnly, Open} {
 		s, err := open(ctx, dir, Config{})

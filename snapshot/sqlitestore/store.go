@@ -32,13 +32,6 @@
 // If a table that all rooms share is damaged, such as the leases, the store replaces it with its readable rows, so that the
 // other rooms keep running. SQLite cannot reach the rows below a damaged page, so the store reads the pages itself
 // (snapshot/sqlitestore/internal/btree).
-//
-// # The spool and older hosts
-//
-// Releases from 0.10.0 to 0.12.0 read and apply the spool of this one, because its ring has their format.
-//
-// Hosts before 0.10.0 know no spool. When one of them takes a lease, a trigger applies the spool, and nothing is spooled
-// while that lease lasts. Without a lease, they see spooled rooms as of the last flush, and cannot change them.
 package sqlitestore
 
 import (
