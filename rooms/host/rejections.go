@@ -1,8 +1,6 @@
 package host
 
 import (
-	"strings"
-
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/state/schema"
 )
@@ -11,17 +9,16 @@ import (
 // takes from the clients' shared state.
 func rejections(kind string, now, next *description) (all []api.Rejection) {
 	for _, b := range now.SentBreaks(kind, &next.Program) {
-		name, typ, _ := strings.Cut(b.Type, " ")
-		switch b.Type { // these do not name their types
-		case schema.JoinData:
-			name, typ = "join", ""
-		case schema.Settings:
-			name, typ = "configure", ""
+		if !b.Effect.Rejects() {
+			continue
 		}
-		if b.Rejected {
-			all = append(all, api.Rejection{Handler: api.Handler{Kind: kind, Name: name, Type: typ}, Text: "kind " + kind + ": " + b.Text,
-				TypeRemoved: b.TypeRemoved, Obsolete: b.Obsolete})
+		handler := api.Handler{Kind: kind, Name: string(b.Type.Role), Type: b.Type.Name}
+		if b.Type.Role == schema.Settings {
+			handler.Name = "configure"
 		}
+		all = append(all, api.Rejection{
+			Handler: handler, Text: "kind " + kind + ": " + b.String(), TypeRemoved: b.Effect == schema.TypeRemoved, Obsolete: b.Obsolete,
+		})
 	}
 	for _, c := range now.SharedLosses(kind, &next.Program) {
 		all = append(all, api.Rejection{Handler: api.Handler{Kind: kind, Name: api.SharedState}, Text: c.OfShared(kind), Obsolete: c.SharedName()})

@@ -1,69 +1,65 @@
 package schema
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 )
 
-// Breaks describes, a line each, all changes in next that break clients written for p.
-func (p *Program) Breaks(next *Program) (lines []string) {
-	for _, kind := range slices.Sorted(maps.Keys(p.Data)) {
-		if _, served := next.Data[kind]; !served {
-			lines = append(lines, "kind "+kind+" is removed; old clients cannot join it")
-			continue
-		}
-		for _, c := range p.SharedChanges(kind, next) {
-			lines = append(lines, c.OfShared(kind))
-		}
-		lines = append(lines, p.JSONBreaks(kind, next)...)
-	}
-	return lines
-}
+// This file decides what a change of a JSON type does to clients of the previous program. breaks_text.go words that.
 
-// OfShared describes a change of a kind's shared state, and its effect.
-func (c Change) OfShared(kind string) string {
-	return "kind " + kind + ": " + c.describe(cmp.Or(c.Field, "shared state"), "connected clients lose it", "connected clients may misread it")
-}
-
-func (c Change) describe(what, ifRemoved, ifChanged string) string {
-	if c.Is == "" {
-		return fmt.Sprintf("%s is removed; %s", what, ifRemoved)
-	}
-	return fmt.Sprintf("%s changes from %s to %s; %s", what, c.Was, c.Is, ifChanged)
-}
-
-// JSONBreaks is like Breaks, for one kind and without its shared state.
-func (p *Program) JSONBreaks(kind string, next *Program) (lines []string) {
-	if p.Data[kind] == nil || next.Data[kind] == nil {
-		return nil
-	}
-	if next.Data[kind].NoInputs && !p.Data[kind].NoInputs {
-		lines = append(lines, "kind "+kind+": rooms no longer take inputs; those of old clients are rejected")
-	}
-	for _, b := range slices.Concat(p.SentBreaks(kind, next), p.breaks(kind, next, received)) {
-		lines = append(lines, "kind "+kind+": "+b.Text)
-	}
-	return lines
-}
-
-// A Break is a change of a type that old clients or backends may notice.
+// A Break is a change of a type that clients or backends of the previous program may notice.
 type Break struct {
-	Type string // such as "request Sell", or JoinData or Settings
-	Text string
+	Type   TypeRef
+	Change Change
+	Effect Effect
 
-	// The rest is for the types that they send.
-	Rejected    bool // hosts reject whatever has a value there
-	TypeRemoved bool
-	Obsolete    string // of a field that looks renamed, its name for Kind.Obsolete
+	// These are set if the effect is LooksRenamed.
+	Instead  []string // the paths of the added fields that may have replaced the removed one
+	Obsolete string   // the name with which Kind.Obsolete says that the field is not renamed
 }
 
-// The names of the types of which a kind has at most one.
+// An Effect is what a Break does.
+type Effect int
+
+// The effects on the types that clients receive, and then on those that they send.
 const (
-	JoinData = "join data"
-	Settings = "settings type"
+	Lost    Effect = iota // a field or the type is removed
+	Misread               // a field has another type
+
+	Ignored      // the join data is removed, or a field that Kind.Obsolete lists
+	Dropped      // another field is removed; hosts ignore it, unless they have never had it
+	LooksRenamed // a field is removed, and others are added
+	TypeRemoved  // no route takes the type
+	Retyped      // a field has another type, which takes some of its values
+	NeverDecodes // a field has another type of JSON
+)
+
+// Rejects reports whether hosts reject whatever has a value in the changed field or type.
+func (e Effect) Rejects() bool { return e == LooksRenamed || e == TypeRemoved || e == NeverDecodes }
+
+// A TypeRef identifies one of a kind's JSON types.
+type TypeRef struct {
+	Role Role
+	Name string // "" for JoinData and Settings, of which a kind has one each
+}
+
+// A Role is the use that a kind makes of a type.
+type Role string
+
+// The roles of the types that clients and backends send, and then of those that they receive.
+const (
+	input    Role = "input"
+	request  Role = "request"
+	command  Role = "command"
+	JoinData Role = "join"
+	Settings Role = "create"
+
+	message         Role = "message"
+	response        Role = "response"
+	requestResponse Role = "response to" // its TypeRef has the name of the request
+	commandResponse Role = "response to command"
 )
 
 // SentBreaks returns the changes of the types that a kind's clients and backends send.
@@ -76,66 +72,80 @@ func (p *Program) breaks(kind string, next *Program, f flow) (all []Break) {
 	}
 	c := newComparison(p.Structs, next.Structs, f)
 	now, then := p.jsonTypes(kind, f), next.jsonTypes(kind, f)
-	for _, name := range slices.Sorted(maps.Keys(now)) {
-		all = append(all, c.breaks(name, now[name], then[name], is.Obsolete)...)
+	for _, ref := range slices.SortedFunc(maps.Keys(now), compareRefs) {
+		all = append(all, c.breaks(ref, now[ref], then[ref], is.Obsolete)...)
 	}
 	for _, name := range slices.Sorted(maps.Keys(was.Commands)) {
 		a, b := was.Commands[name], is.Commands[name]
 		c := newComparison(a.Structs, b.Structs, f)
 		if f == sent {
-			all = append(all, c.breaks("command "+name, a.Data, b.Data, is.Obsolete)...)
+			all = append(all, c.breaks(TypeRef{command, name}, a.Data, b.Data, is.Obsolete)...)
 		} else if b.Data.Form != "" {
-			all = append(all, c.breaks("response to command "+name, a.Response, b.Response, nil)...)
+			all = append(all, c.breaks(TypeRef{commandResponse, name}, a.Response, b.Response, nil)...)
 		}
 	}
 	return all
 }
 
 // breaks returns the changes of one type. b is zero if the type is removed.
-func (c *comparison) breaks(name string, a, b Type, obsolete []string) (all []Break) {
-	changes := []Change{{}}
-	if b.Form != "" {
-		changes = c.compare(a, b)
+func (c *comparison) breaks(ref TypeRef, a, b Type, obsolete []string) (all []Break) {
+	if b.Form == "" {
+		return []Break{{Type: ref, Effect: c.effectOfRemoval(ref)}}
 	}
 	added := Lacks(Paths(a, c.now), Paths(b, c.next))
-	for _, change := range changes {
-		x, names := Break{Type: name}, c.obsoleteNames(name, b, change.Field)
+	for _, change := range c.compare(a, b) {
+		names := c.obsoleteNames(ref, b, change.Field)
 		isObsolete := slices.ContainsFunc(names, func(name string) bool { return covers(obsolete, name) })
-		ifRemoved, ifChanged := "what old clients send in it is ignored", "what old clients send may be rejected or misread"
-		switch {
-		case c.flow == received:
-			ifRemoved, ifChanged = "old clients lose it", "old clients may misread it"
-		case b.Form == "" && name != JoinData:
-			ifRemoved, x.Rejected, x.TypeRemoved = "old clients that send it get an error", true, true
-		case b.Form == "":
-		case change.Is != "":
-			x.Rejected = change.neverDecodes()
-		case isObsolete:
-		case len(added) > 0:
-			ifRemoved, x.Rejected, x.Obsolete = "old clients send it instead of "+Replacements(change.Field, added), true, names[0]
-		default:
-			ifRemoved += ", unless this is a rollback"
+		x := Break{Type: ref, Change: change, Effect: c.effectOf(change, isObsolete, len(added) > 0)}
+		if x.Effect == LooksRenamed {
+			x.Instead, x.Obsolete = replacements(change.Field, added), names[0]
 		}
-		x.Text = change.describe(strings.TrimSuffix(name+"."+change.Field, "."), ifRemoved, ifChanged)
 		all = append(all, x)
 	}
 	return all
 }
 
+// effectOfRemoval returns the effect of removing a whole type.
+func (c *comparison) effectOfRemoval(ref TypeRef) Effect {
+	switch {
+	case c.flow == received:
+		return Lost
+	case ref.Role == JoinData:
+		return Ignored
+	}
+	return TypeRemoved
+}
+
+// effectOf returns the effect of a change within a type.
+func (c *comparison) effectOf(change Change, isObsolete, hasNewFields bool) Effect {
+	removed := change.Is == ""
+	switch {
+	case c.flow == received && removed:
+		return Lost
+	case c.flow == received:
+		return Misread
+	case change.neverDecodes():
+		return NeverDecodes
+	case !removed:
+		return Retyped
+	case isObsolete:
+		return Ignored
+	case hasNewFields:
+		return LooksRenamed
+	}
+	return Dropped
+}
+
 // obsoleteNames returns the names that a field of a sent type has in Kind.Obsolete, the usual one first.
-func (c *comparison) obsoleteNames(name string, t Type, field string) []string {
-	role, typ, _ := strings.Cut(name, " ")
-	if name == Settings {
-		role = "create"
+func (c *comparison) obsoleteNames(ref TypeRef, t Type, field string) []string {
+	byRole := string(ref.Role) + "." + field
+	if ref.Name != "" {
+		return []string{ref.Name + "." + field, byRole}
 	}
-	if name == Settings || name == JoinData {
-		typ = role
-		if s := c.next[t.Struct]; s != nil {
-			typ = s.Name
-		}
-		return []string{role + "." + field, typ + "." + field}
+	if s := c.next[t.Struct]; s != nil {
+		return []string{byRole, s.Name + "." + field}
 	}
-	return []string{typ + "." + field, role + "." + field}
+	return []string{byRole}
 }
 
 // neverDecodes reports whether the old type and the new one are different types of JSON.
@@ -144,10 +154,10 @@ func (c Change) neverDecodes() bool {
 	return c.Was != c.Is && slices.Contains(distinct, Form(c.Was)) && slices.Contains(distinct, Form(c.Is))
 }
 
-// jsonTypes returns the types that a kind's clients send or receive, by names such as "request Sell".
-func (p *Program) jsonTypes(kind string, f flow) map[string]Type {
-	k, all := p.Data[kind], map[string]Type{}
-	add := func(role string, types []Type) {
+// jsonTypes returns the types that a kind's clients send or receive.
+func (p *Program) jsonTypes(kind string, f flow) map[TypeRef]Type {
+	k, all := p.Data[kind], map[TypeRef]Type{}
+	add := func(role Role, types []Type) {
 		for i, t := range types {
 			name := fmt.Sprint("#", i+1)
 			if len(t.Texts) > 0 { // what tells the type from the others on the wire
@@ -155,25 +165,25 @@ func (p *Program) jsonTypes(kind string, f flow) map[string]Type {
 			} else if s := p.Structs[t.Struct]; s != nil {
 				name = s.Name
 			}
-			all[role+" "+name] = t
+			all[TypeRef{role, name}] = t
 		}
 	}
 	if f == sent {
-		add("input", k.Inputs)
-		add("request", k.Requests)
+		add(input, k.Inputs)
+		add(request, k.Requests)
 		if k.Join != nil {
-			all[JoinData] = *k.Join
+			all[TypeRef{Role: JoinData}] = *k.Join
 		}
 		if k.Create != nil {
-			all[Settings] = *k.Create
+			all[TypeRef{Role: Settings}] = *k.Create
 		}
 		return all
 	}
-	add("message", k.Messages)
-	add("response", k.Answers)
-	for request, t := range k.Responses {
+	add(message, k.Messages)
+	add(response, k.Answers)
+	for name, t := range k.Responses {
 		if t.Form != Unknown {
-			all["response to "+request] = t
+			all[TypeRef{requestResponse, name}] = t
 		}
 	}
 	return all

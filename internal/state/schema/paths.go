@@ -57,15 +57,15 @@ func PathName(path string) string {
 	return strings.NewReplacer(AnyKey+PathSeparator, "", PathSeparator, ".").Replace(path)
 }
 
-// Replacements names the added paths that may have replaced a field, such as Lots.Count: those in the same object or,
+// replacements returns the added paths that may have replaced a field: those in the same object or,
 // since the field may have moved, all if there are none.
-func Replacements(field string, added []string) string {
+func replacements(field string, added []string) []string {
 	parent := func(name string) string { return name[:strings.LastIndex(name, ".")+1] }
 	siblings := slices.DeleteFunc(slices.Clone(added), func(path string) bool {
 		return !strings.EqualFold(parent(PathName(path)), parent(field))
 	})
 	if len(siblings) > 0 {
-		added = siblings
+		return siblings
 	}
-	return PathName(strings.Join(added, " or "))
+	return added
 }
