@@ -89,7 +89,7 @@ func restore(ctx context.Context, r remote.Repository, to datadir.Dir) (rooms in
 	if err := r.RestoreFiles(ctx, m, string(to), names); err != nil {
 		return 0, err
 	}
-	if err := offsite.FetchStore(ctx, r, m, to.Path(datadir.Store)); err != nil {
+	if err := r.RestoreStore(ctx, m, to.Path(datadir.Store)); err != nil {
 		return 0, err
 	}
 	if len(m.Damaged) > 0 {

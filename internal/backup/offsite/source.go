@@ -8,11 +8,7 @@ import (
 	"github.com/limpet-games/limpet/internal/backup"
 	"github.com/limpet-games/limpet/internal/backup/remote"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
-	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 )
-
-// RoomsFile is the copy of Redis in the backups of releases up to 0.12.0. Its version is the time at which the copy began.
-const RoomsFile = sqlitestore.FileName
 
 // LookupTimeout limits how long a command that can do without the bucket waits for it.
 const LookupTimeout = 30 * time.Second
@@ -54,29 +50,12 @@ func (d Destination) List(ctx context.Context, key string) (all []backup.Backup,
 func fetchRooms(ctx context.Context, r remote.Repository, id remote.ID, dir string) (asOf time.Time, err error) {
 	m, err := r.Manifest(ctx, id)
 	if err == nil {
-		err = FetchStore(ctx, r, m, dir)
+		err = r.RestoreStore(ctx, m, dir)
 	}
 	if err != nil || len(m.Layers) > 0 {
 		return id.Time, err
 	}
-	return time.Parse(time.RFC3339, m.Files[RoomsFile].Version)
-}
-
-// CutOf says of which time a backup's copy of Redis is. It is nil for a backup of the embedded store.
-func CutOf(m remote.Manifest) *backup.Cut {
-	if len(m.Layers) > 0 {
-		return m.OfRedis
-	}
-	began, _ := time.Parse(time.RFC3339, m.Files[RoomsFile].Version) // it is only shown
-	return &backup.Cut{At: began, Why: "it is of release 0.12.0 or earlier, and lacks the schedule of alarms and tasks"}
-}
-
-// FetchStore creates a store with a backup's rooms in dir.
-func FetchStore(ctx context.Context, r remote.Repository, m remote.Manifest, dir string) error {
-	if len(m.Layers) > 0 {
-		return r.RestoreStore(ctx, m, dir)
-	}
-	return r.RestoreFiles(ctx, m, dir, []string{RoomsFile})
+	return m.OfRedis.At, nil
 }
 
 // TimeOf returns a value of --at that selects a backup.

@@ -108,11 +108,11 @@ func (p *Plan) unpackBuild(ctx context.Context, m remote.Manifest) error {
 
 // unpackRooms restores the store.
 func (p *Plan) unpackRooms(ctx context.Context, m remote.Manifest) error {
-	if cut := offsite.CutOf(m); cut != nil && cut.Caveat() != "" {
+	if cut := m.OfRedis; cut != nil && cut.Caveat() != "" {
 		p.notes.Addf("%s", display.Printable(cut.Caveat()))
 	}
 	if p.forHosts && !p.req.RoomsOnly {
 		p.notes.Addf("The secrets of the hosts are in %s.", p.req.Dir.Path(datadir.Secrets))
 	}
-	return offsite.FetchStore(ctx, p.source.Repository, m, p.staging.Path(datadir.Store))
+	return p.source.Repository.RestoreStore(ctx, m, p.staging.Path(datadir.Store))
 }

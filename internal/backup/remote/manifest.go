@@ -30,13 +30,13 @@ type Manifest struct {
 	Format int                   `json:"format"`
 	ID     string                `json:"id"`
 	Files  map[string]storedFile `json:"files"`
-	Layers []blob                `json:"layers,omitempty"` // of the store, oldest first; up to release 0.12.0, none with Redis
-	// OfRedis is set if the layers are a copy of Redis.
+	Layers []blob                `json:"layers,omitempty"` // of the store, oldest first
+	// OfRedis is set if the store is a copy of Redis.
 	OfRedis *backup.Cut `json:"of_redis,omitempty"`
 	// Damaged names some of what was unreadable in the store. The backup has an earlier state of it, or none.
 	Damaged []string `json:"damaged,omitempty"`
 	Server  string   `json:"server,omitempty"` // see Config
-	// NextMS is the time in which the server's next backup was due. It is 0 before release 0.12.0.
+	// NextMS is the time in which the server's next backup was due.
 	NextMS int64 `json:"next_ms,omitempty"`
 	// Pending has the versions of the background files that had not arrived yet. See [Repository.WithPending].
 	Pending map[string]string `json:"pending,omitempty"`
@@ -49,7 +49,7 @@ type storedFile struct {
 	Version string `json:"version"`
 }
 
-// Identity identifies the server that has made the backup. It is "" before release 0.12.0.
+// Identity identifies the server that has made the backup. It may be "".
 func (m Manifest) Identity() string { return m.Files[datadir.ServerID].Version }
 
 // IdentityOf returns the identity that the backups of a data directory have, or "".
@@ -101,6 +101,7 @@ func (r Repository) Manifest(ctx context.Context, id ID) (Manifest, error) {
 	case m.ID != id.String():
 		return Manifest{}, &DamageError{name, errors.New("it is a copy of another backup")}
 	}
+	upgradeManifest(&m)
 	return m, nil
 }
 

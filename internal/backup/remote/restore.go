@@ -20,6 +20,9 @@ const downloads = 8
 
 // RestoreStore creates a backup's store in dir, which must not have one. It needs space there for the layers too.
 func (r Repository) RestoreStore(ctx context.Context, m Manifest, dir string) error {
+	if len(m.Layers) == 0 {
+		return r.RestoreFiles(ctx, m, dir, []string{roomsFile})
+	}
 	return r.withBlobs(ctx, m.Layers, dir, func(read blobReader) error {
 		return sqlitestore.Rebuild(ctx, dir, len(m.Layers), func(i int, use func(io.Reader) error) error { return read(m.Layers[i], use) })
 	})

@@ -1,7 +1,6 @@
 package remote
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -138,7 +137,7 @@ func (a *attempt) observe(ctx context.Context, asked time.Time) error {
 		if err != nil {
 			return err
 		}
-		*w = watch{head: a.head, patience: cmp.Or(time.Duration(m.NextMS)*time.Millisecond, Interval) + Grace}
+		*w = watch{head: a.head, patience: time.Duration(m.NextMS)*time.Millisecond + Grace}
 		a.update(func() { a.quietUntil = time.Now().Add(w.patience + a.cfg.Every) })
 	case w.isOver():
 	case w.listed.IsZero():
