@@ -51,9 +51,9 @@ type Request struct {
 	Filter   wire.Filter
 	Member   wire.MemberID
 	NotRooms []wire.RoomID // at most MaxNotRooms
-	Scope    Scope         // hosts before 0.11.0 ignore it
+	Scope    Scope
 
-	// Repeatable, User and Reclaim are for matchmaking too; hosts before 0.12.0 ignore them. Repeatable requests with the
+	// Repeatable, User and Reclaim are for matchmaking too. Repeatable requests with the
 	// same Member get the same room. A request with Reclaim fails if User is likely to have a seat already: see
 	// MayHaveSeat.
 	Repeatable bool
@@ -131,7 +131,7 @@ func (m *Made) configures() bool {
 	return len(m.Settings) > 0 || m.ByPlayer() || m.ID != wire.Instance{}
 }
 
-// known reports whether hosts of the previous release support creating this room.
+// known reports whether the calls without settings, callLocate and callActivate, can create this room.
 func (m *Made) known(mode wire.Mode) bool {
 	return m == nil || mode == wire.ModeCreate && !m.configures()
 }

@@ -3,7 +3,7 @@ package directory
 import "github.com/hashicorp/memberlist"
 
 // Gossip reports a graceful shutdown and a crash in the same way, so a node that shuts down notifies the others
-// directly. Nodes of earlier releases ignore the message.
+// directly.
 
 // msgEnds precedes the ID of a node that is shutting down gracefully.
 const msgEnds = 1

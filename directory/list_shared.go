@@ -142,7 +142,7 @@ func ownerSavesQueries(gateways int, popular bool) bool {
 	return gateways > int(time.Second/listPace)
 }
 
-// listAtOwner asks the owner of a list. It returns false if that is unreachable, runs 0.10.0 or sees other hosts.
+// listAtOwner asks the owner of a list. It returns false if that is unreachable or sees other hosts.
 func (r *Resolver) listAtOwner(ctx context.Context, hosts []*Node, call openCall) (Listing, bool) {
 	owner := r.cfg.Members.View().Ring.Primary(wire.RoomID(call.key()))
 	if owner == nil || owner.ID == r.cfg.Members.Self() {

@@ -20,12 +20,11 @@ const (
 	callPing       uint8 = 0x16 // nothing -> nothing
 	callRestarting uint8 = 0x17 // restartingCall -> nothing
 	callReserve    uint8 = 0x18 // Reservation -> reserveReply, on hosts
-	// callLocateMade and callMake are callLocate and callActivate for a room with settings, which older hosts would
-	// drop.
+	// callLocateMade and callMake are callLocate and callActivate for a room with settings.
 	callLocateMade uint8 = 0x19
 	callMake       uint8 = 0x1a
-	callFindMade   uint8 = 0x1b // callLocateMade for matchmaking, which older hosts would reject
-	// callLocateForPlayer and callMakeForPlayer are for a player's settings, which older hosts would take for the backend's.
+	callFindMade   uint8 = 0x1b // callLocateMade for matchmaking
+	// callLocateForPlayer and callMakeForPlayer are for a player's settings, which a host trusts less than the backend's.
 	callLocateForPlayer uint8 = 0x1c
 	callMakeForPlayer   uint8 = 0x1d
 

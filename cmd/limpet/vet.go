@@ -74,9 +74,6 @@ func vetKinds(ctx context.Context, dir string, s cli.Streams) error {
 
 // checkKinds prints the warnings that the game's hosts would log, and checks the visibility of its shared fields.
 func checkKinds(ctx context.Context, game string, d *schema.Program, s cli.Streams) error {
-	if len(d.Warnings) == 0 { // programs up to 0.10.0 report only those about visibility
-		return checkVisibility(ctx, game, d, s)
-	}
 	for _, text := range d.Warnings {
 		_, _ = fmt.Fprintln(s.Err, text) // there is nowhere else to report it
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // runHelp prints the overview, or the help of a command or subcommand. An unknown topic is reported on standard error,
-// but the exit status is always 0, as in earlier releases.
+// but the exit status is always 0.
 func (p *Program) runHelp(ctx context.Context, args []string, s Streams) int {
 	if len(args) == 0 || strings.HasPrefix(args[0], "-") {
 		p.printOverview(s.Out)

@@ -69,7 +69,6 @@ func runHistory(ctx context.Context, args []string, std Streams) int {
 	defer stop()
 	h.order.Period, h.order.Players = h.times.period, h.players
 	a, err := admin.GetHistory.Call(ctx, &h.Client, h.order)
-	a.Events = h.times.covered(a.Events)
 	if err == nil && h.watch {
 		err = h.follow(ctx, std.Out, a.Events)
 		return std.Status("history", err)

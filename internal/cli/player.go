@@ -33,7 +33,6 @@ func runPlayer(ctx context.Context, args []string, std Streams) int {
 		return f.Bad(err)
 	}
 	p, err := admin.GetPlayer.Call(ctx, &o.Client, api.PlayerQuery{User: f.Args()[0], Period: times.period})
-	p.Events = times.covered(p.Events)
 	if err == nil {
 		err = o.say(std.Out, p, func() error { return times.printPlayer(std.Out, p) })
 	}

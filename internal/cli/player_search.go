@@ -18,7 +18,7 @@ import (
 // suggestPlayers lists the players that text may mean, if it is nobody's ID.
 func (o *opsFlags) suggestPlayers(ctx context.Context, std Streams, text string) {
 	status, err := admin.GetUser.Call(ctx, &o.Client, api.UserOrder{User: text})
-	if err != nil { // the store is down, the nodes run 0.10.0, or the token has the role read
+	if err != nil { // the store is down, or the token has the role read
 		_, _ = fmt.Fprintf(std.Err, "names and offline players were not searched: %v\n", err)
 		return
 	}

@@ -14,7 +14,7 @@ import (
 // usageCells returns a node's cells for the columns CPU and MEMORY.
 func usageCells(u api.Usage) string {
 	switch {
-	case u.Cores == 0: // an older release
+	case u.Cores == 0: // it has not reported
 		return "-\t-"
 	case u.MemoryLimit == 0:
 		return fmt.Sprintf("%.0f%%\t%d MiB", u.CPU, u.MemoryBytes>>20)
@@ -24,7 +24,7 @@ func usageCells(u api.Usage) string {
 
 // costCells returns the cells for the columns CPU, STATE and SENT.
 func costCells(c api.Cost) string {
-	if c == (api.Cost{}) { // idle, or on an older release
+	if c == (api.Cost{}) { // idle
 		return "-\t-\t-"
 	}
 	return fmt.Sprintf("%.1f%%\t%s\t%s/s", c.CPU, display.Bytes(c.StateBytes), display.Bytes(c.Sent))

@@ -62,7 +62,7 @@ const exitWrong = 3
 func (v *verdict) print(out io.Writer) {
 	width := widthOf(out)
 	if v.err != nil {
-		put(out, width, "", fmt.Sprintf("No health report (nodes of older releases do not provide one): %v", v.err))
+		put(out, width, "", fmt.Sprintf("No health report: %v", v.err))
 	} else if len(v.Problems) == 0 {
 		put(out, width, "", v.Summary)
 	}

@@ -125,7 +125,7 @@ func (t *target) announce(ctx context.Context) error {
 		who, url, err := identify(ctx, t.client)
 		what := fmt.Sprintf("cluster %q at %s", who.Title, flags.MaskURL(url))
 		switch {
-		case err != nil: // an older release, or a failure that the command itself will report
+		case err != nil: // the command itself will report it
 			var urls []string
 			for _, url := range t.client.URLs {
 				urls = append(urls, flags.MaskURL(url))

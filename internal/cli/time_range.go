@@ -2,7 +2,6 @@ package cli
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/node/flags"
@@ -62,7 +61,7 @@ func (r *rangeFlags) resolve(now time.Time) (err error) {
 	case r.until != "" && !r.to.After(r.from):
 		return fmt.Errorf("--until is not after --since, which is %s", r.stamp(r.from))
 	}
-	// The age is independent of this machine's clock, and nodes of older releases know nothing else.
+	// The age is independent of this machine's clock.
 	r.period = api.Period{Within: max(now.Sub(r.from), time.Millisecond).Seconds(), Until: r.to.UTC()}
 	if !since.IsAge() || (r.since == "" && r.until != "") {
 		r.period.From = r.from.UTC()
@@ -95,9 +94,4 @@ func (r *rangeFlags) String() string {
 		return "since " + r.stamp(r.from)
 	}
 	return "from " + r.stamp(r.from) + " until " + r.stamp(r.to)
-}
-
-// covered removes the events after the range, whose end nodes of older releases ignore.
-func (r *rangeFlags) covered(all []api.Event) []api.Event {
-	return slices.DeleteFunc(all, func(e api.Event) bool { return !r.to.IsZero() && !e.Time.Before(r.to) })
 }

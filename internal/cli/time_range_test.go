@@ -58,12 +58,12 @@ func TestHistoryAtAClockTime(t *testing.T) {
 			asked = r.FormValue("from") + " " + r.FormValue("until")
 			_, _ = w.Write([]byte(`{"kept_from":"1999-12-31T21:00:00Z","started":[{"node":"host-1","time":"1999-12-31T22:00:00Z"}],
 				"last_round_trip":{"time":"1999-12-31T19:58:00Z","rtt_ms":43.2},"events":[
-				{"time":"1999-12-31T20:03:07Z","text":"lagged"},{"time":"1999-12-31T20:05:00Z","text":"from an older node"}]}`))
+				{"time":"1999-12-31T20:03:07Z","text":"lagged"}]}`))
 		}))
 		defer ops.Close()
 		for _, command := range []string{"history", "player ann"} {
 			status, out, errOut := say(append(strings.Fields(command+" --since 21:03 --until 21:04 --zone +01:00 --ops"), ops.URL)...)
-			if status != 0 || asked != "1999-12-31T20:03:00Z 1999-12-31T20:05:00Z" || strings.Contains(out, "older node") {
+			if status != 0 || asked != "1999-12-31T20:03:00Z 1999-12-31T20:05:00Z" {
 				t.Errorf("%s: status %d, asked for %s: %s%s", command, status, asked, out, errOut)
 			}
 			if _, all, _ := say(append(strings.Fields(command+" --ops"), ops.URL)...); !strings.Contains(all, "start: host-1") {

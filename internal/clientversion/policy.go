@@ -18,8 +18,7 @@ type Release struct {
 // PageFile is the file in a built page that holds its Release, as JSON.
 const PageFile = ".limpet-version"
 
-// NoPage is the Release.Page of a gateway without a PageFile. A gateway of Limpet 0.10.0 announces nothing instead, and
-// may serve any page.
+// NoPage is the Release.Page of a gateway without a PageFile.
 const NoPage = "-"
 
 // Check returns an error if r's versions cannot be ordered, or contradict each other.

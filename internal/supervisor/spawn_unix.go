@@ -10,7 +10,7 @@ import (
 
 // bind puts the child in the process group of a shell that waits on a pipe from this process. The pipe closes when this
 // process dies, and the shell then kills its group. Unlike a pipe that the child itself watches, this also works for a
-// child that hangs, is paused by a debugger, or was built with an earlier release.
+// child that hangs, or is paused by a debugger.
 func bind(cmd *exec.Cmd) (release func(), err error) {
 	guard := exec.Command("/bin/sh", "-c", `trap '' HUP INT TERM; read line; kill -s KILL 0`)
 	guard.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

@@ -1,11 +1,10 @@
 // The first page: how the cluster is now.
-import { $, sayOrHide } from './dom.js';
+import { $ } from './dom.js';
 import { Figures } from './figures.js';
 import { showNodes } from './nodes.js';
 import { applyRules } from './orders.js';
 import { RoomList, kindList, showBroken } from './rooms.js';
 import { figuresOf, survey } from './survey.js';
-import { few } from './text.js';
 
 const figures = new Figures($('figures'), ['players', 'rooms', 'inputs', 'errors', 'sent', 'late', 'unsaved', 'code', 'cpu', 'memory']);
 const kinds = kindList($('kinds'));
@@ -24,8 +23,6 @@ export async function refresh(health) {
   showNodes(hosts, nodes.filter((n) => n.role === 'gateway'));
   figures.show(figuresOf(nodes));
   kinds.show(found.kinds);
-  const older = hosts.filter((x) => x.fleet?.report && !x.fleet.report.usage).map((x) => x.name);
-  sayOrHide($('cost-note'), older.length ? `Costs omit ${few(older)}: older releases do not measure them.` : '');
   showBroken(nodes.flatMap((x) => x.fleet?.report?.broken ?? []));
   applyRules();
 }

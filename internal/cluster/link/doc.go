@@ -24,7 +24,7 @@ import (
 const (
 	kindCall  uint8 = 0x01 // u64 id | u32 timeout ms | u8 kind | rest body
 	kindReply uint8 = 0x02 // u64 id | rest body
-	kindError uint8 = 0x03 // u64 id | u16 code | u32 retry ms | str16 text | str8 reason (since 0.11.0)
+	kindError uint8 = 0x03 // u64 id | u16 code | u32 retry ms | str16 text | str8 reason
 	kindPing  uint8 = 0x04 // u64 the store's time in Unix nanoseconds, or empty
 	firstFree uint8 = 0x10
 )

@@ -23,7 +23,7 @@ import (
 //	acceptor: the same
 //
 // The node must match the certificate. The acceptor closes the connection without a response if the peer fails a check.
-// An offer moves the link to shared memory (local.go). Older releases ignore it.
+// An offer moves the link to shared memory (local.go).
 const (
 	magic    = "LIMPETLINK"
 	version  = 2

@@ -8,7 +8,7 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// Kind is the kind of the call on a link. Gateways before 0.11.0 do not know it.
+// Kind is the kind of the call on a link.
 const Kind uint8 = 0x6e
 
 // Limits of one call.

@@ -73,10 +73,6 @@ func TestDefaultNameOfAGateway(t *testing.T) {
 			t.Errorf("with the certificate of %s it is called %s", node, got)
 		}
 	}
-	t.Setenv(flags.InheritVariable, "{}")
-	if got := name(""); got != flags.HostName() {
-		t.Errorf("an upgrade in place renames it to %s", got)
-	}
 }
 
 func TestAdvertised(t *testing.T) {

@@ -1,8 +1,6 @@
 package daemon
 
 import (
-	"os"
-
 	"github.com/limpet-games/limpet/internal/cluster/certs"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/wire"
@@ -15,11 +13,10 @@ func GatewayName(machine string) string {
 	return machine[:min(len(machine), wire.MaxRoomNameLen-len(gatewaySuffix))] + gatewaySuffix
 }
 
-// KeepMachineName names a gateway without --name after its machine, as earlier releases did, in two cases: it took over
-// from such a release, which does not pass on its name, or its certificate has that name.
+// KeepMachineName names a gateway without --name after its machine if its certificate has that name.
 func (c *ClusterFlags) KeepMachineName() {
 	in, err := certs.NameIn(c.Cert) // a bad certificate is reported when it is loaded
-	if os.Getenv(flags.InheritVariable) != "" || err == nil && in.Node == flags.HostName() {
+	if err == nil && in.Node == flags.HostName() {
 		c.Name = flags.HostName()
 	}
 }

@@ -111,7 +111,7 @@ func (f *Set) add(name, kind, def, help string, isBool bool, set func(string) er
 	f.order = append(f.order, &setting{name: name, help: help, kind: kind})
 	v := &value{text: def, bool: isBool, set: set}
 	if kind == "DIR" || kind == "FILE" {
-		v.keep = exists // earlier releases stored data in directories with such names
+		v.keep = exists // a directory with such a name may have data
 	}
 	f.set.Var(v, name, help)
 	return v

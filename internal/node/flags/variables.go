@@ -19,7 +19,7 @@ var settingVariables string
 const (
 	// DevSecretVariable passes the secret of limpet dev to its gateways.
 	DevSecretVariable = "LIMPET_DEV_SECRET"
-	// DevNodeVariable is set for every node of limpet dev. A flag would break games built with an earlier release.
+	// DevNodeVariable is set for every node of limpet dev.
 	DevNodeVariable = "LIMPET_UNDER_DEV"
 	// ServeDataVariable passes the data directory of serve to its children.
 	ServeDataVariable = "LIMPET_UNDER_SERVE"

@@ -28,8 +28,8 @@ func (g *Gate) Serve(m *link.Mesh) {
 	})
 }
 
-// askGateways looks for the gate's new ticket holders at the other gateways. The players of one that does not respond,
-// such as one of 0.10.0, wait in line.
+// askGateways looks for the gate's new ticket holders at the other gateways. The players of one that does not respond
+// wait in line.
 func (m *Meter) askGateways(ctx context.Context, nodes []*directory.Node) {
 	strangers := m.Gate.takeStrangers()
 	if len(strangers) == 0 {

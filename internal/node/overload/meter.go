@@ -136,7 +136,7 @@ func (m *Meter) ask(ctx context.Context, v *directory.View) {
 func (m *Meter) sample() Sample {
 	all := []*process{&m.own}
 	for _, p := range m.hosts {
-		if p.Cores > 0 { // otherwise it has not responded yet, or is of an earlier release
+		if p.Cores > 0 { // otherwise it has not responded yet
 			all = append(all, p)
 		}
 	}

@@ -94,8 +94,8 @@ func (k *Keeper) Banned(user string, code wire.Code) *wire.Error {
 	return nil
 }
 
-// Admit returns the error with which a room must reject a member, or nil. Gateways check too, but not those of older
-// releases or those that have just started.
+// Admit returns the error with which a room must reject a member, or nil. Gateways check too, but not those that
+// have just started.
 func (k *Keeper) Admit(a *peer.Attach) *wire.Error {
 	if k.rules.bansAddresses() {
 		_, address, _ := peer.CutClient(a.Claims)

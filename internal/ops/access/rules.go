@@ -2,7 +2,7 @@
 //
 // Every node holds all [Rules] in memory, so they keep applying during a store outage. Room hosts persist them in the
 // store, and gateways get them from hosts. Gateways enforce the rules when a player connects or joins. Hosts enforce
-// them again, in case the gateway runs an older release or has just started.
+// them again, in case the gateway has just started.
 package access
 
 import (
@@ -21,8 +21,7 @@ const (
 	MaxBytes   = 2 << 20
 )
 
-// Ban blocks a user until a given time. A ban of an address has the address hash as its user, so that older releases
-// store, list and lift it too.
+// Ban blocks a user until a given time. A ban of an address has the address hash as its user.
 type Ban struct {
 	User   string    `json:"user"`
 	Reason string    `json:"reason"`       // shown to the player

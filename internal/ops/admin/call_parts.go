@@ -19,7 +19,7 @@ const (
 	callFetchPart   = 0x68 // u64 ID -> the next part of the command; nothing at its end
 	callDeliverPart = 0x69 // u64 ID | the next part of the response, except the last -> nothing
 
-	// opInParts stands for a command that must be fetched. Nodes of 0.12.0 reject it as unknown.
+	// opInParts stands for a command that must be fetched.
 	opInParts = "large_state"
 
 	maxWhole  = link.MaxFrame - 64 // bytes that fit a frame, with its header

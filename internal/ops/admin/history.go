@@ -68,7 +68,7 @@ func (s *server) collectEvents(ctx context.Context, o api.EventsOrder, p *api.Pl
 	o.Node, _, _ = strings.Cut(o.Node, "#")
 	now := s.Cluster.Mesh.Clock().At(time.Now())
 	from := startOf(o.Period, now)
-	o.Period = api.Period{Within: max(now.Sub(from), time.Millisecond).Seconds(), Until: o.Until} // older nodes know only ages
+	o.Period = api.Period{Within: max(now.Sub(from), time.Millisecond).Seconds(), Until: o.Until} // an age needs no common clock
 	var all api.Events
 	if o.User == "" && o.Conn == "" {
 		all, _ = s.askForEvents(ctx, o, now)
@@ -137,7 +137,7 @@ func (s *server) askForEvents(ctx context.Context, o api.EventsOrder, now time.T
 		all.Answered++
 		all.LeftOff += part.LeftOff
 		all.From = history.Later(all.From, part.From)
-		all.KeptFrom = history.Later(all.KeptFrom, cmp.Or(part.KeptFrom, now.Add(-time.Hour).UTC())) // older releases keep an hour
+		all.KeptFrom = history.Later(all.KeptFrom, part.KeptFrom)
 		all.Started = append(all.Started, part.Started...)
 		all.Events = append(all.Events, part.Events...)
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/history"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/ops/dispatch"
 )
 
 // Nodes record the lag of a room or a gateway once, however many players feel it. A player's history includes the
@@ -155,7 +154,7 @@ func (s *server) addSharedLag(ctx context.Context, all *api.Events, nodes []*dir
 	defer cancel()
 	order := sharedLagOrder{api.EventsOrder{Period: o.Period, User: p.User, Most: maxEvents}, vs.rooms()}
 	for _, got := range nodeLag.atAll(ctx, s, nodes, order) {
-		if got.Err != nil && !dispatch.IsUnsupported(got.Err) {
+		if got.Err != nil {
 			all.Answered--
 			all.Missing = append(all.Missing, got.Missing())
 		}

@@ -21,7 +21,7 @@ var gatewayNotice = nodeCall("notice", (*server).notifyHere)
 // noticeCommand forwards a notice to a gateway.
 type noticeCommand struct {
 	api.Notice
-	Key []byte `json:"key,omitempty"` // derived from an Idempotency-Key; older releases ignore it
+	Key []byte `json:"key,omitempty"` // derived from an Idempotency-Key
 }
 
 func checkNotice(n api.Notice) (err error) {

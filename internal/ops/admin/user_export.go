@@ -130,9 +130,7 @@ func (s *server) exportUser(ctx context.Context, o api.UserOrder) (a api.UserDat
 	if a, err = s.collectUser(ctx, o.User); err != nil || !a.Unknown {
 		return a, err
 	}
-	if a.Deleted, err = unwrap(hostWasDeleted.atAny(ctx, s, o)); dispatch.IsUnsupported(err) { // 0.10.0 keeps no records
-		return a, nil
-	}
+	a.Deleted, err = unwrap(hostWasDeleted.atAny(ctx, s, o))
 	return a, err
 }
 

@@ -35,7 +35,7 @@ type incident struct {
 	About string `json:"about,omitempty"`
 	// Told is the status that the webhook has last been sent, or "" if it knows nothing of this incident.
 	Told   string    `json:"told,omitempty"`
-	ToldAt time.Time `json:"told_at,omitzero"` // nodes of 0.11.0 drop it
+	ToldAt time.Time `json:"told_at,omitzero"`
 }
 
 // The values of incident.Told, beside the severities.

@@ -139,7 +139,6 @@ type Restored struct {
 	Before string `json:"before"`
 	Field  string `json:"field,omitempty"`
 
-	// Hosts of 0.11.0 set none of these.
 	Action string `json:"action,omitempty"` // of the command, if its record is kept
 	Spans  []int  `json:"spans,omitempty"`  // the indexes of those that it has repaired; empty for all
 	Unsure bool   `json:"unsure,omitempty"` // it may have failed, or may have been undone

@@ -44,10 +44,10 @@ type NodeReport struct {
 	// PreviousBuild is the build that Build replaced in a handover, or else another that its peers ran when it started.
 	PreviousBuild string `json:"previous_build,omitempty"`
 
-	Usage Usage      `json:"usage,omitzero"`  // zero from older releases
+	Usage Usage      `json:"usage,omitzero"`
 	Costs []KindCost `json:"costs,omitempty"` // of a host: one per kind that has rooms, by name
 	// Errors counts the errors that the game's handlers have returned since a host's program started. It is nil for
-	// gateways and older releases.
+	// gateways.
 	Errors *int64 `json:"errors,omitempty"`
 
 	// Secrets lists the IDs of the cluster secrets that the node accepts, the active one first.
@@ -55,7 +55,7 @@ type NodeReport struct {
 	// TokensUntil holds, by ID of a retired secret, when the last resume token that it signed expires.
 	TokensUntil map[string]time.Time `json:"tokens_until,omitempty"`
 
-	// StoreID is a hash of the ID of a host's store. It is 0 while the host has no lease, and from older releases.
+	// StoreID is a hash of the ID of a host's store. It is 0 while the host has no lease.
 	StoreID uint32 `json:"store_id,omitempty"`
 
 	Kinds       []string `json:"kinds,omitempty"`

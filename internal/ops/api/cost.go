@@ -44,7 +44,7 @@ type KindCost struct {
 	// Costliest is the room with the highest Cost.CPU, as KIND/NAME, and CostliestCPU is that value.
 	Costliest    string  `json:"costliest,omitempty"`
 	CostliestCPU float64 `json:"costliest_cpu_percent,omitempty"`
-	Fullest      int     `json:"fullest,omitempty"` // the most members in one room; 0 from older releases
+	Fullest      int     `json:"fullest,omitempty"` // the most members in one room
 }
 
 // Fullest returns the most members in a room of a host or of its isolated kinds. kind may be empty, for all kinds.

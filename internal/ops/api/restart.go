@@ -113,7 +113,7 @@ type RestartState struct {
 	// ClientChanges, set only in a plan, describes the other changes that break the current clients: those of join data, inputs,
 	// requests, responses and messages.
 	ClientChanges []string `json:"client_changes,omitempty"`
-	// Rejections has those of them for which the next program rejects data. Hosts before 0.13.0 report none.
+	// Rejections has those of them for which the next program rejects data.
 	Rejections []Rejection `json:"rejections,omitempty"`
 	// Rehearsal is set in the plan of a host that checks builds, and while it rehearses its next program.
 	Rehearsal *Rehearsal `json:"rehearsal,omitempty"`

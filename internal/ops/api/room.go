@@ -160,5 +160,5 @@ type ShownState struct {
 	State  []byte       `json:"state"` // encoded as for clients
 	Sent   uint64       `json:"sent"`
 	Fields []FieldShare `json:"fields"`
-	Epoch  wire.Epoch   `json:"epoch,omitempty"` // of the instance that responded; older releases omit it
+	Epoch  wire.Epoch   `json:"epoch,omitempty"` // of the instance that responded
 }

@@ -17,7 +17,7 @@ var _ = handle("POST /rooms/{kind}/{name}/commands", http.StatusOK, (*server).se
 // recall looks up the original response to a request with an idempotency key. Its errors map to status 503.
 func (s *server) recall(ctx context.Context, o api.CommandOrder) (api.Recalled, error) {
 	a, err := s.Store.Recall(ctx, o)
-	if err == nil || dispatch.IsUnsupported(err) { // hosts of older releases store no responses
+	if err == nil {
 		return a, nil
 	}
 	return api.Recalled{}, noEffect(err)

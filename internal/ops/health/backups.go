@@ -43,7 +43,7 @@ var (
 		Do: "Run limpet backup --print-key, and keep the key elsewhere, as in a password manager."})
 )
 
-// checkBackupsAreMade finds a cluster on Redis in which no host makes backups. Hosts of release 0.12.0 report nothing.
+// checkBackupsAreMade finds a cluster on Redis in which no host makes backups.
 func (j *verdict) checkBackupsAreMade() {
 	couldMake := false
 	for _, n := range j.reporting {

@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
-	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
 )
@@ -45,34 +43,21 @@ func (r *run) rollGateway(ctx context.Context, n api.NodeReport) error {
 
 // restartByCommand runs the --restart command and waits until a new process has the gateway's name.
 func (r *run) restartByCommand(ctx context.Context, n api.NodeReport) error {
-	before, err := admin.GetCluster.Call(ctx, r.client, api.ClusterRequest{Rooms: 1})
-	if err != nil {
-		return fmt.Errorf("list gateways: %w", err)
-	}
 	if err := r.restartGateway(ctx, n.Name); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.Within)
 	defer cancel()
+	var err error
 	for range restartRetry.Attempts(ctx) {
 		var all api.Overview
 		all, err = admin.GetCluster.Call(ctx, r.client, api.ClusterRequest{Rooms: 1})
 		for _, g := range all.Gateways {
-			if replaces(g, n, before.Gateways) {
+			if g.Name == n.Name && g.Node != n.Node {
 				r.report.linef("%s restarted, build %s", g.Name, g.Build)
 				return wait(ctx, r.WatchFor)
 			}
 		}
 	}
 	return fmt.Errorf("gateway did not return within %s: %w", r.Within, errors.Join(err, ctx.Err()))
-}
-
-// replaces reports whether a gateway is the successor of old. Without --name, earlier releases call a gateway by its
-// machine's name alone, so the name may change in either direction.
-func replaces(g, old api.NodeReport, before []api.NodeReport) bool {
-	if g.Name == old.Name {
-		return g.Node != old.Node
-	}
-	renamed := g.Name == daemon.GatewayName(old.Name) || old.Name == daemon.GatewayName(g.Name)
-	return renamed && !slices.ContainsFunc(before, func(b api.NodeReport) bool { return b.Node == g.Node })
 }

@@ -90,7 +90,7 @@ func (c *Cluster) newHosts(slots []hostSlot, roomd []string) (hosts []*child) {
 			args = append(args, "--data", c.store())
 		}
 		if c.cfg.Debug {
-			env = append(env, flags.EnvName("debugger")+"=true") // older builds ignore the variable
+			env = append(env, flags.EnvName("debugger")+"=true")
 		}
 		for _, kind := range c.cfg.Isolate {
 			args = append(args, "--isolate", kind)
