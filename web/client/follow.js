@@ -1,6 +1,6 @@
 import { unwrap } from './containers.js';
 import { attempt } from './emitter.js';
-import { fieldsOf, isUnkeyed, rowsOf, sourceOf } from './shared-state.js';
+import { fieldsOf, isUnkeyed, moment, rowsOf, sourceOf, unchangedSince } from './shared-state.js';
 import { snapshot } from './snapshot.js';
 import { print, printText, Reads, Scrolling } from './unkeyed.js';
 
@@ -28,6 +28,8 @@ export class Followers {
   #begun;
   /** @type {Set<Map<any, Row>>} the rows of each `each` */
   #rows = new Set();
+  /** The moment of the last call of diverge. */
+  #diverged = -1;
 
   /** Calls fn for each new state, and immediately if `now` is true. @param {Stop} fn @param {boolean} now @returns {Stop} */
   add(fn, now) {
@@ -49,10 +51,11 @@ export class Followers {
     checkFunction('listen', fn);
     /** @type {any} */
     let value;
-    let called = false;
+    let called = false, since = -1;
     return this.add(() => {
       const previous = value;
-      value = snapshot(pick(), previous);
+      value = snapshot(pick(), previous, false, since);
+      since = moment();
       if (called && Object.is(value, previous)) return;
       called = true;
       fn(snapshot(value), snapshot(previous));
@@ -65,6 +68,7 @@ export class Followers {
    * @param {boolean} transferred
    */
   diverge(transferred) {
+    this.#diverged = moment();
     for (const current of this.#rows) {
       for (const row of current.values()) {
         if (row.reads || row.follows && !row.cleans || row.replaced && !transferred) continue;
@@ -89,7 +93,9 @@ export class Followers {
     const current = new Map(), scrolling = new Scrolling();
     /** @type {any[]} the keys in their last order, if they are only indexes */
     let places = [];
-    let over = false;
+    /** @type {any} the rows as of the moment `since` */
+    let seen;
+    let over = false, since = -1;
     this.#rows.add(current);
     const end = (/** @type {any} */ key) => {
       const row = current.get(key);
@@ -111,7 +117,10 @@ export class Followers {
       for (const [key, row] of moved) if (!current.has(key)) current.set(key, row);
     };
     const unfollow = this.add(() => {
-      const list = unwrap(typeof rows === 'function' ? rows() : rows), is = rowsOf(list), unkeyed = hasNoKeys(list, is);
+      const list = unwrap(typeof rows === 'function' ? rows() : rows);
+      if (list === seen && since > this.#diverged && unchangedSince(list, since)) return;
+      [seen, since] = [list, moment()];
+      const is = rowsOf(list), unkeyed = hasNoKeys(list, is);
       const { from, by } = scrolling.take(unkeyed ? [...is.values()] : []);
       if (by !== 0) scroll(is, from, by);
       places = unkeyed ? [...is.keys()] : [];

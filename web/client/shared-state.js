@@ -18,8 +18,12 @@ const MAX_ROWS = 1 << 20;
  * @typedef {Form & {name: string, marks: number}} Field
  */
 
+/** Counts the states that all rooms have taken. A state marks each struct, list and map on its way to a change with it. */
+let taken = 0;
+
 /** A struct. */
 class Struct {
+  changedIn = taken;
   /** @type {Field[]} */
   fields = [];
   /** @type {any[]} the private copy of each field: steps of a number, bytes, one of these classes, or null for no value */
@@ -33,6 +37,7 @@ class Struct {
 
 /** The rows of a list, by index, or of a keyed list or a map, by number. */
 class Rows {
+  changedIn = taken;
   /** @type {any[]} */
   has = [];
   /** @type {any[]} */
@@ -48,6 +53,7 @@ class Rows {
 
   /** Removes all rows, also from references that the game still holds. */
   end() {
+    this.changedIn = taken;
     if (this.shown instanceof Map) this.shown.clear();
     else this.replace([]);
   }
@@ -104,6 +110,22 @@ const setSource = (shown, value) => Object.defineProperty(shown, SOURCE, { value
 
 /** Returns a row's identity. A primitive value is its own, so it is a different row once it changes. @param {any} row */
 export const sourceOf = (row) => row?.[SOURCE] ?? row;
+
+/** Links a map that the game sees to its private copy. @type {WeakMap<object, Rows>} */
+const maps = new WeakMap();
+
+/** Returns the present, for `unchangedSince`. */
+export const moment = () => taken;
+
+/**
+ * Reports whether a value is a part of a shared state, and no state has changed anything in it since a moment. Bytes never
+ * change, because a state replaces them.
+ * @param {any} shown @param {number} then
+ */
+export const unchangedSince = (shown, then) => (shown?.[SOURCE] ?? maps.get(shown))?.changedIn <= then || sharedBytes.has(shown);
+
+/** @type {WeakSet<Uint8Array>} */
+const sharedBytes = new WeakSet();
 
 /** Returns the fields of an object that the game sees. @param {any} shown @returns {Field[]} */
 export const fieldsOf = (shown) => shown[SOURCE]?.fields ?? [];
@@ -232,6 +254,7 @@ class Reader {
       x.shown[g.name] = show(g, value);
       return value;
     });
+    x.changedIn = taken;
     x.fields = f.fields;
     x.has = has;
     fields.forEach((old, i) => {
@@ -245,6 +268,7 @@ class Reader {
   /** @param {Form} f @param {Rows} x */
   rows(f, x) {
     const of = /** @type {Form} */ (f.of), { has, numbers } = x;
+    x.changedIn = taken;
     x.has = [];
     x.absent = false;
     x.numbers = new Map();
@@ -257,7 +281,7 @@ class Reader {
       x.replace(x.has.map((row) => show(of, row)));
       return x;
     }
-    if (f.kind === MAP && !(x.shown instanceof Map)) x.shown = new Map();
+    if (f.kind === MAP && !(x.shown instanceof Map)) maps.set(x.shown = new Map(), x);
     this.heads(f, x, (key) => has[numbers.get(key) ?? -1]);
     if (f.kind === KEYED) this.order(f, x);
     else for (const key of x.shown.keys()) if (!x.numbers.has(key)) x.shown.delete(key);
@@ -309,6 +333,7 @@ class Reader {
   fields(x, set) {
     const { bytes } = this, { fields, has, shown } = x;
     let { at } = this;
+    x.changedIn = taken;
     for (let i = 0; i < set.length; i++) {
       const j = set[i], f = fields[j], low = bytes[at], high = bytes[at + 1];
       if (f.kind === NUMBER && (low < 0x80 || high < 0x80)) { // most deltas take one or two bytes
@@ -374,6 +399,7 @@ class Reader {
     /** @type {number[] | undefined} */
     let set;
     const gone = new Map(); // a key may be removed and added again
+    x.changedIn = taken;
     for (let i = -1; ;) {
       const head = this.uint();
       if (head === 0) return i >= 0;
@@ -445,7 +471,11 @@ function vacate(x) {
 function show(f, x) {
   switch (f.kind) {
     case NUMBER: return x / f.per;
-    case BYTES: return x.slice();
+    case BYTES: {
+      const bytes = x.slice();
+      sharedBytes.add(bytes);
+      return bytes;
+    }
     case OPTIONAL: return x === null || x.absent ? null : show(/** @type {Form} */ (f.of), x);
     case STRUCT: case LIST: case KEYED: case MAP: return x.shown;
     default: return x;
@@ -473,6 +503,8 @@ export class SharedState {
   take(state) {
     const r = new Reader(state), broken = this.#broken;
     this.#broken = true;
+    taken += 1;
+    for (const part of this.#parts) part.changedIn = taken; // both have their fields in one object
     for (let hasPrivate = false; r.at < state.length;) {
       const flags = r.byte(), which = flags >> 1, had = this.#parts[which];
       if (flags > 3) fail();

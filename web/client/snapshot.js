@@ -1,3 +1,5 @@
+import { unchangedSince } from './shared-state.js';
+
 /** Maps each copy to the object that it was last copied from. @type {WeakMap<object, object>} */
 const originals = new WeakMap();
 
@@ -18,13 +20,16 @@ export const isAdopted = (copy = {}) => isMarked(copy) || Object.values(copy).so
 /**
  * Copies plain data. Parts that equal those of the earlier copy are reused, including rows that have moved within a
  * list. With `adopted`, a row of a list is reused only if it is unchanged and at the same index.
- * @param {any} x @param {any} [old] @param {boolean} [adopted] @returns {any}
+ * @param {any} x @param {any} [old] @param {boolean} [adopted]
+ * @param {number} [since] the moment of the earlier copy, if nobody else has had it: what no state has changed is not read
+ * @returns {any}
  */
-export function snapshot(x, old, adopted = false) {
+export function snapshot(x, old, adopted = false, since = -1) {
   if (typeof x !== 'object' || x === null) return x;
+  if (since >= 0 && originals.get(old) === x && unchangedSince(x, since)) return old;
   let same = true;
   const part = (/** @type {any} */ value, /** @type {any} */ was, /** @type {any} */ from = was) => {
-    let is = snapshot(value, from, adopted);
+    let is = snapshot(value, from, adopted, since);
     if (adopted && Array.isArray(x) && is !== was) is = snapshot(value);
     same &&= Object.is(is, was);
     return is;

@@ -69,6 +69,24 @@ test('listen notices a row that changes in place, and ends with it', () => {
   assert.deepEqual(log, ['undefined>1', '1>2', '2>3', 'undefined>4']);
 });
 
+test('listen and each read nothing that has not changed', () => {
+  const at = (x, n = 0) => ({ players: new Map([[1, { x: 1, items: new Map([['gem', { n }]]) }], ...players(2)]), queue: [{ id: 'ann', x }] });
+  const r = room(at(0)), log = [], reads = [];
+  for (const [id, row] of r.shared.players) Object.defineProperty(row, 'spy', { enumerable: true, get: () => reads.push(id) && 0 });
+  r.followers.listen(() => r.shared.players, (all) => log.push(all.get(1).items.get('gem').n), true);
+  r.followers.each(r.shared.players, () => {}, true);
+  r.shared.players[Symbol.iterator] = function () {
+    reads.push('map');
+    return this.entries();
+  };
+  reads.length = 0;
+  r.show(at(1));
+  assert.deepEqual(reads, []);
+  r.show(at(1, 5));
+  assert.deepEqual(new Set(reads), new Set(['map', 1]));
+  assert.deepEqual(log, [0, 5]);
+});
+
 test('each follows a keyed list, whatever its order', () => {
   const r = room({ players: players(), queue: [{ id: 'ann', x: 1 }, { id: 'bob', x: 2 }] }), log = [];
   r.followers.each(r.shared.queue, (p, key) => { log.push(`+${key}${p.x}`); return () => log.push(`-${key}`); }, true);
