@@ -43,7 +43,7 @@ func operate(ctx context.Context, program string, args ...string) error {
 	log.Println("$", program, strings.Join(args, " "))
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	_, err := cluster.Output(ctx, "", append(append([]string{program}, args...), "--namespace", namespace)...)
+	_, err := cluster.Output(ctx, "", append([]string{program, "--namespace", namespace}, args...)...)
 	return err
 }
 
