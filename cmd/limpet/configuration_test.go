@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"flag"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -23,8 +24,8 @@ const (
 	cliDoc           = "../../docs/reference/cli.md"
 )
 
-// A marker names a command whose help follows it.
-var marked = regexp.MustCompile("(?s)<!-- help: ([a-z-]+) -->\n```\n(.*?)```\n")
+// endMarker ends a generated part of a page.
+const endMarker = "<!-- end -->\n"
 
 func helpOf(t *testing.T, name string) string {
 	t.Helper()
@@ -44,47 +45,28 @@ func helpOf(t *testing.T, name string) string {
 }
 
 var (
-	precedence = regexp.MustCompile(`(?m)^Flags override .* defaults\.\n\n`) // said once, at the page's top
-	flagHelp   = regexp.MustCompile(`(?m)^  (--?[a-z-]+).*\n(?:      .*\n)+\n?`)
-	defaults   = regexp.MustCompile(`(?m)^      default (.*), variable (LIMPET_[A-Z_]+)\n`)
+	flagHelp = regexp.MustCompile(`(?m)^  (--?[a-z-]+).*\n(?:      .*\n)+`)
+	defaults = regexp.MustCompile(`(?m)^      default (.*), variable (LIMPET_[A-Z_]+)\n`)
 )
 
-// documented returns a program's help as the page has it. Flags that a program further up has with the same
-// words are only named, below that program's name. Above has the program of each flag's text.
-func documented(name, help string, above map[string]string) string {
-	var programs []string
-	shared := map[string][]string{}
-	own := flagHelp.ReplaceAllStringFunc(precedence.ReplaceAllString(help, ""), func(text string) string {
-		flag := flagHelp.FindStringSubmatch(text)[1]
-		first, ok := above[strings.TrimSpace(text)]
-		if !ok {
-			above[strings.TrimSpace(text)] = name
-			return withoutTheUsual(flag, markList(text))
-		}
-		if shared[first] == nil {
-			programs = append(programs, first)
-		}
-		shared[first] = append(shared[first], flag)
-		return ""
-	})
-	own = strings.TrimRight(own, "\n") + "\n"
-	for _, first := range programs {
-		if first == adminFlags && len(shared[first]) == adminFlagCount {
-			own = strings.Replace(own, "[flags]", "[admin flags]", 1)
-			continue
-		}
-		program := first
-		if first == adminFlags {
-			program = "admin commands"
-		} else if first != "gatewayd" && first != "roomd" {
-			program = "limpet " + first
-		}
-		own += "\n  as for " + program + ":\n"
-		for line := range slices.Chunk(shared[first], 4) {
-			own += "      " + strings.Join(line, " ") + "\n"
+// flagsOf returns the help of each flag of a command, as the pages have it.
+func flagsOf(t *testing.T, name string) (texts []string) {
+	for _, m := range flagHelp.FindAllStringSubmatch(helpOf(t, name), -1) {
+		texts = append(texts, withoutTheUsual(m[1], markList(m[0])))
+	}
+	return texts
+}
+
+// partition splits flags into those that are among others, with the same words, and the rest.
+func partition(texts, others []string) (shared, rest []string) {
+	for _, text := range texts {
+		if slices.Contains(others, text) {
+			shared = append(shared, text)
+		} else {
+			rest = append(rest, text)
 		}
 	}
-	return own
+	return shared, rest
 }
 
 var repeatable = regexp.MustCompile(`;\s+repeatable\s+or\s+comma-separated`)
@@ -111,30 +93,74 @@ func withoutTheUsual(flag, text string) string {
 	})
 }
 
-// adminFlags is the marker of the flags that all admin commands share. limpet bans has no others.
-const (
-	adminFlags     = "admin-flags"
-	adminFlagCount = 6
-)
+// commandList returns the synopsis and the description of each command that configuration.md does not have.
+func commandList(t *testing.T, admin []string) string {
+	var page strings.Builder
+	p := limpet()
+	for _, g := range p.Groups {
+		commands := slices.DeleteFunc(g.Commands, func(c cli.Command) bool { return c.Name == "gatewayd" || c.Name == "roomd" })
+		if len(commands) > 0 {
+			fmt.Fprintf(&page, "\n## %s\n", g.Title)
+		}
+		for _, c := range commands {
+			about, _, _ := strings.Cut(helpOf(t, c.Name), "\n\nUsage: ")
+			about = strings.Replace(about, "\n\n"+unanswered, "", 1)
+			fmt.Fprintf(&page, "\n### limpet %s\n\n```text\n%s\n\n%s\n```\n", c.Name, synopsis(t, c.Name, admin), about)
+		}
+	}
+	return page.String()
+}
+
+// unanswered is in the help of many commands. The page says it once.
+const unanswered = "Exits with status 3 if some nodes do not respond."
+
+var usageLine = regexp.MustCompile(`(?m)^Usage: (.*) \[flags\]$`)
+
+// synopsis returns a command with its operands and flags.
+func synopsis(t *testing.T, name string, admin []string) string {
+	const width = 100
+	line := usageLine.FindStringSubmatch(helpOf(t, name))[1]
+	if len(line) > width { // the description lists the subcommands too
+		line = "limpet " + name + " SUBCOMMAND"
+	}
+	all := flagsOf(t, name)
+	if shared, rest := partition(all, admin); len(shared) == len(admin) {
+		line, all = line+" [admin flags]", rest
+	}
+	var lines string
+	for _, text := range all {
+		head, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
+		if len(line)+len(head) > width {
+			lines, line = lines+line+"\n", "   "
+		}
+		line += " [" + head + "]"
+	}
+	return lines + line
+}
 
 func TestConfigurationDocIsWhatTheProgramsSay(t *testing.T) {
-	seen, above := map[string]bool{}, map[string]string{}
-	for _, page := range []string{configurationDoc, cliDoc} {
+	admin := flagsOf(t, "bans") // it has no others
+	common, gateway := partition(flagsOf(t, "gatewayd"), flagsOf(t, "roomd"))
+	_, host := partition(flagsOf(t, "roomd"), common)
+	block := func(texts []string) string { return "```\n" + strings.Join(texts, "\n") + "```\n" }
+	for page, parts := range map[string]map[string]string{
+		configurationDoc: {"nodes": block(common), "gatewayd": block(gateway), "roomd": block(host)},
+		cliDoc:           {"admin": block(admin), "commands": commandList(t, admin)},
+	} {
 		raw, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)
 		}
-		now := marked.ReplaceAllStringFunc(string(raw), func(block string) string {
-			name := marked.FindStringSubmatch(block)[1]
-			seen[name] = true
-			var help string
-			if name == adminFlags {
-				help = strings.Join(flagHelp.FindAllString(helpOf(t, "bans"), -1), "")
-			} else {
-				help = helpOf(t, name)
+		now := string(raw)
+		for name, text := range parts {
+			begin := "<!-- generated: " + name + " -->\n"
+			before, rest, hasBegin := strings.Cut(now, begin)
+			_, after, hasEnd := strings.Cut(rest, endMarker)
+			if !hasBegin || !hasEnd {
+				t.Fatalf("%s lacks the markers of %s", page, name)
 			}
-			return "<!-- help: " + name + " -->\n```\n" + documented(name, help, above) + "```\n"
-		})
+			now = before + begin + text + endMarker + after
+		}
 		if now == string(raw) {
 			continue
 		}
@@ -142,11 +168,6 @@ func TestConfigurationDocIsWhatTheProgramsSay(t *testing.T) {
 			t.Errorf("%s is out of date: go test ./cmd/limpet -run Configuration -update", page)
 		} else if err := os.WriteFile(page, []byte(now), 0o644); err != nil {
 			t.Fatal(err)
-		}
-	}
-	for _, c := range limpet().Commands() {
-		if c.HasFlags() && !seen[c.Name] {
-			t.Errorf("the reference has no marker for %s", c.Name)
 		}
 	}
 }
