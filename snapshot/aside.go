@@ -135,11 +135,6 @@ func SetAside(ctx context.Context, s Store, c Claim, holder Holder, why string) 
 	return as, nil
 }
 
-// PutBack is Unarchive without a call of prepare.
-func PutBack(ctx context.Context, s Store, as wire.RoomID, holder Holder, nonce Nonce) (wire.RoomID, error) {
-	return Unarchive(ctx, s, as, holder, nonce, func(_ Origin, _ Claim, state []byte, _ *Journal) ([]byte, error) { return state, nil })
-}
-
 // Unarchive puts the archived room as back into service, and returns its original name. The room continues its
 // incarnation, by which other rooms and the keys of its tasks know it. An original begins a new one, because its own has
 // run on. Unarchive returns ErrExists if a new room has that name, and ErrNoRoom if there is no such archive. It changes

@@ -69,7 +69,7 @@ func testAside(t *testing.T, f *fixture) {
 			if !anew.Created || anew.Data != nil || anew.Claim.Incarnation == c.Incarnation {
 				t.Errorf("%s begins with %+v", room, anew)
 			}
-			if _, err := snapshot.PutBack(timeout(t), s, as, nobody, nonce()); !errors.Is(err, snapshot.ErrExists) {
+			if _, err := putBack(timeout(t), s, as, nobody, nonce()); !errors.Is(err, snapshot.ErrExists) {
 				t.Errorf("%s: put back into a room that has begun anew: %v", room, err)
 			}
 			if errs, err := s.Close(timeout(t), []snapshot.CloseRequest{{Claim: anew.Claim}}); err != nil || errs[0] != nil {
@@ -81,7 +81,7 @@ func testAside(t *testing.T, f *fixture) {
 			if _, err := snapshot.Unarchive(timeout(t), s, as, nobody, nonce(), interrupt); !errors.Is(err, snapshot.ErrUnknown) {
 				t.Errorf("%s: an interrupted call returns %v", room, err)
 			}
-			if got, err := snapshot.PutBack(timeout(t), s, as, nobody, nonce()); err != nil || got != room {
+			if got, err := putBack(timeout(t), s, as, nobody, nonce()); err != nil || got != room {
 				t.Fatalf("%s: put back as %s, %v", room, got, err)
 			}
 			back := take(t, s, room, h)
@@ -93,13 +93,13 @@ func testAside(t *testing.T, f *fixture) {
 				t.Errorf("%s: came back created %t, %v", room, back.Created, back.Damage)
 			}
 			wantJournal(t, back.Journal, 1, "two", "three")
-			if _, err := snapshot.PutBack(timeout(t), s, as, nobody, nonce()); !errors.Is(err, snapshot.ErrNoRoom) {
+			if _, err := putBack(timeout(t), s, as, nobody, nonce()); !errors.Is(err, snapshot.ErrNoRoom) {
 				t.Errorf("%s: put back again: %v", room, err)
 			}
 			if again, err := snapshot.SetAside(timeout(t), s, back.Claim, nobody, ""); err != nil || again != as {
 				t.Fatalf("%s: set aside again as %s, %v", room, again, err)
 			}
-			if _, err := snapshot.PutBack(timeout(t), s, as, nobody, nonce()); err != nil {
+			if _, err := putBack(timeout(t), s, as, nobody, nonce()); err != nil {
 				t.Errorf("%s: put back its second archive: %v", room, err)
 			}
 		}
@@ -111,4 +111,12 @@ type failedLoads struct{ snapshot.Store }
 
 func (failedLoads) Load(context.Context, []wire.RoomID) ([]snapshot.LoadResult, error) {
 	return nil, snapshot.ErrUnknown
+}
+
+// putBack unarchives a room with its state unchanged.
+func putBack(ctx context.Context, s snapshot.Store, as wire.RoomID, holder snapshot.Holder, n snapshot.Nonce) (wire.RoomID, error) {
+	unchanged := func(_ snapshot.Origin, _ snapshot.Claim, state []byte, _ *snapshot.Journal) ([]byte, error) {
+		return state, nil
+	}
+	return snapshot.Unarchive(ctx, s, as, holder, n, unchanged)
 }
