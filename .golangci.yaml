@@ -11,7 +11,6 @@ linters:
   exclusions:
     presets: [std-error-handling]
     rules:
-      - { path: '(^test/|_test\.go$)', text: '^SA1019: .*rooms\.Lead ' } # deprecated functions keep their tests
 
 issues:
   new-from-rev: 9263de48

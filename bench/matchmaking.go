@@ -56,17 +56,23 @@ func timePass(rng *rand.Rand, tickets int, sizes []int) (took, matches float64, 
 	runtime.GC()
 	used := measureCPU([]pid{pid(os.Getpid())})
 	for _, q := range queues {
-		q.handler.(rooms.Timed).Timer(q, q.timer)
+		q.handler.Timer(q, q.timer)
 		matches += float64(q.transfers)
 	}
 	cpu, err := used()
 	return ms(cpu[0]) / float64(len(queues)), matches / float64(len(queues)), err
 }
 
+// queueHandler is the handler of a queue.
+type queueHandler interface {
+	rooms.Timed
+	Join(r rooms.Room, m rooms.Member, data, ticket []byte) error
+}
+
 // queueRoom is as much of a room as a queue needs. It only counts transfers.
 type queueRoom struct {
 	rooms.Room
-	handler   rooms.Handler
+	handler   queueHandler
 	members   []*queueMember
 	now       time.Time
 	timer     string
@@ -75,7 +81,7 @@ type queueRoom struct {
 
 // newQueueRoom returns a queue that players with normally distributed ratings have joined over a minute.
 func newQueueRoom(rng *rand.Rand, tickets int, sizes []int) (*queueRoom, error) {
-	q := &queueRoom{handler: matchmaking.Kind(matchmaking.Config{Name: "ranked", Match: "arena", TeamSize: 5}).New(), now: time.Now()}
+	q := &queueRoom{handler: matchmaking.Kind(matchmaking.Config{Name: "ranked", Match: "arena", TeamSize: 5}).New().(queueHandler), now: time.Now()}
 	for len(q.members) < tickets {
 		t := matchmaking.Ticket{Rating: 1500 + int(300*rng.NormFloat64()), PartySize: sizes[rng.IntN(len(sizes))]}
 		if t.PartySize > 1 {
@@ -86,14 +92,14 @@ func newQueueRoom(rng *rand.Rand, tickets int, sizes []int) (*queueRoom, error) 
 			return nil, err
 		}
 		for range t.PartySize {
-			m := &queueMember{id: rooms.MemberID(1 + rng.Uint64N(1<<53)), ticket: data}
+			m := &queueMember{id: rooms.MemberID(1 + rng.Uint64N(1<<53))}
 			q.members, q.now = append(q.members, m), q.now.Add(time.Minute/time.Duration(tickets))
-			if err := q.handler.Join(q, m, nil); err != nil {
+			if err := q.handler.Join(q, m, nil, data); err != nil {
 				return nil, err
 			}
 		}
 	}
-	q.handler.(rooms.Timed).Timer(q, q.timer) // overdue, and therefore skipped
+	q.handler.Timer(q, q.timer) // overdue, and therefore skipped
 	return q, nil
 }
 
@@ -115,11 +121,9 @@ func (q *queueRoom) Members(yield func(rooms.Member) bool) {
 
 type queueMember struct {
 	rooms.Member
-	id     rooms.MemberID
-	ticket []byte
+	id rooms.MemberID
 }
 
 func (m *queueMember) ID() rooms.MemberID { return m.id }
 func (m *queueMember) User() string       { return "" }
 func (m *queueMember) Connected() bool    { return true }
-func (m *queueMember) Admitted() []byte   { return m.ticket }

@@ -1,6 +1,47 @@
 package rooms
 
-import "context"
+import (
+	"context"
+	"fmt"
+
+	"github.com/limpet-games/limpet/rooms/internal/route"
+)
+
+// OnAdmit returns the route for joins, in a kind that looks something up before
+// each: a profile, a ban, a rating. join is called like the function of [OnJoin],
+// and also receives the result of admit, which is at most 16 KiB of JSON or a
+// []byte. Use struct{} as In if there is no join data.
+//
+// admit runs outside the room and on its own goroutine, so it must not access the
+// Room or the handler. An error rejects the player; use [Refuse] to give a reason.
+// ctx is canceled after 5 seconds, and the player may then try again. A player who
+// is in the game already, as after a failover, is retried for the grace period
+// unless the error is a [*Refusal] or [ErrNoRoom].
+//
+// admit may be called more than once for a join, and join may not follow, so it
+// should change nothing. It is not called for a reconnect.
+func OnAdmit[H Handler, In, Out any](
+	admit func(ctx context.Context, a Applicant) (Out, error),
+	join func(h H, r Room, m Member, data In, admitted Out) error,
+) Route {
+	return Route(route.New[H, In, Out](route.Join, join, func(e route.Event) ([]byte, error) {
+		data, err := route.DecodeResult[In](e.Data)
+		if err != nil {
+			return nil, err
+		}
+		admitted, err := route.DecodeResult[Out](e.Admitted)
+		if err != nil {
+			return nil, fmt.Errorf("result of the admission: %w", err)
+		}
+		return nil, join(e.Handler.(H), e.Room.(Room), e.Member.(Member), data, admitted)
+	}).WithAdmit(func(ctx context.Context, a Applicant) ([]byte, error) {
+		out, err := admit(ctx, a)
+		if err != nil {
+			return nil, err
+		}
+		return route.EncodeResult(out)
+	}))
+}
 
 // Applicant describes a player who asks to join; see [OnAdmit].
 type Applicant struct {
@@ -19,19 +60,9 @@ type Applicant struct {
 	// nil or the reply is empty; a *[]byte receives it as is. The target handles
 	// msg like a message from the applicant's Room, but cannot [Defer] its reply.
 	//
-	// The errors are those of [Replied], or wrap ctx's: while the target is
+	// The errors are those of [OnReply], or wrap ctx's: while the target is
 	// unreachable, Lookup retries. Unlike Send, it may deliver msg more than once
 	// and in any order, and it never creates the room, so use it only to read. It
-	// is safe for concurrent use until Admit returns.
+	// is safe for concurrent use until the admit function returns.
 	Lookup func(ctx context.Context, to string, msg, reply any) error
-}
-
-// Admitted is for kinds that use raw bytes instead of [OnAdmit]. It returns the
-// result of [Kind.Admit] for m, which must not be modified. Call it only during
-// Join.
-func Admitted(m Member) []byte {
-	if a, ok := m.(interface{ Admitted() []byte }); ok {
-		return a.Admitted()
-	}
-	return nil
 }

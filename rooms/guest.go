@@ -5,7 +5,7 @@ package rooms
 // same browser played before, so that the game can merge the guest's progress.
 // Several accounts can prove the same ID.
 //
-// Guest returns "" while m is disconnected, so call it in Join and keep the
+// Guest returns "" while m is disconnected, so call it during the join and keep the
 // result if you need it later. It requires gateways that admit guests.
 func Guest(m Member) string {
 	if g, ok := m.(interface{ Guest() string }); ok {

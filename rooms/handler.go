@@ -36,11 +36,10 @@
 //   - Reconnects: [Dropper], [Syncer]
 //   - State migration: [Upgrader], [Downgrader]; areas of interest: [Looker]
 //   - Outcomes of transfers and tasks: [Transferred], [Tasked]; metrics: [Measured]
-//   - Raw bytes instead of routes: [Requested], [Receiver], [Replied], [Configurer], [Commander]
 //
 // A host refuses to start if a handler has a method with the name of a callback but a
 // different signature, or if a kind sets TickRate but has no Tick method. The exceptions
-// are Shared, Eye, Recovered and those for raw bytes: the room then does not call them.
+// are Shared, Eye and Recovered: the room then does not call them.
 package rooms
 
 import "time"
@@ -63,20 +62,16 @@ import "time"
 // of a kind keep hanging whatever their inputs, the whole kind is quarantined. Another
 // build ends a quarantine, but a restart does not.
 type Handler interface {
-	// Join is the form of [OnJoin] for raw bytes. It is called when a player asks to
-	// join. It returns nil to admit the player, or an error to reject it; use [Refuse]
-	// to give the player a reason. data is the client's join data, at most 4 KiB, and
-	// is valid only during the call. Send anything that the member also needs after a
-	// reconnect from [Syncer.Sync], not from Join.
-	Join(r Room, m Member, data []byte) error
-	// Input is the form of [OnInput] for raw bytes. It handles one message from a
-	// member. Inputs arrive exactly once, in the order in which the client sent them.
-	// data holds at most 16 KiB and is valid only during the call.
-	Input(r Room, m Member, data []byte)
 	// Leave is called when a membership ends. Messages sent to m are no longer
 	// delivered.
 	Leave(r Room, m Member, why Reason)
 }
+
+// Base implements [Handler]. Embed it in every handler.
+type Base struct{}
+
+// Leave does nothing.
+func (Base) Leave(Room, Member, Reason) {}
 
 // Starter is implemented by handlers that need initialization. Start is called
 // whenever the room starts, after its state is restored and before any event is
@@ -100,7 +95,7 @@ type Ticker interface {
 // missed messages because it was disconnected for too long or the room was
 // restored from a checkpoint.
 //
-// Sync may send the member up to 8 MiB, counting what Join sent and 64 bytes of
+// Sync may send the member up to 8 MiB, counting what its join sent and 64 bytes of
 // overhead per message. If it sends more, the member is kicked.
 type Syncer interface {
 	Sync(r Room, m Member)
@@ -250,7 +245,7 @@ const (
 	Created  StartReason = iota // the room is new
 	Restored                    // loaded from the store, after a crash or after being unloaded
 	// Replayed means that recorded events are about to be handled again: by "limpet
-	// replay", or because a release before 0.11.0 has stored them without their results.
+	// replay", or because the stored journal lacks their results.
 	// A journaled room that has crashed while it closed also gets it, before Stop.
 	// Start should only rebuild what the state does not hold, and has no other effect.
 	Replayed
@@ -268,7 +263,7 @@ const (
 	Closed                  // the room was closed
 	Led                     // the member was transferred to another room; see Transfer
 	// Returned means that the Transfer that brought the member has failed, because
-	// another of its members was rejected. Undo Join: the member and its data stay
+	// another of its members was rejected. Undo the join: the member and its data stay
 	// in the source room.
 	Returned
 )

@@ -1,11 +1,8 @@
 package rooms
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/limpet-games/limpet/rooms/internal/route"
@@ -86,18 +83,6 @@ type Kind struct {
 	// by matchmaking. Only their user's join or transfer, or the backend, creates
 	// them.
 	PerUser bool
-	// Admit is the form of [OnAdmit] for raw bytes. If set, it is called before each
-	// Join, outside the room and on its own goroutine, to look up what Join needs: a
-	// profile, a ban, a rating. Join reads the result, at most 16 KiB, with
-	// [Admitted]. An error rejects the player; use [Refuse] to give a reason. ctx is
-	// canceled after 5 seconds, and the player may then try again. A player who is in
-	// the game already, because of [Lead] or a failover, is retried for the grace
-	// period unless the error is a [*Refusal] or [ErrNoRoom].
-	//
-	// Admit must not access the Room or the handler. It may be called more than
-	// once for a join, and Join may not follow, so it should change nothing. It is
-	// not called for a reconnect.
-	Admit func(ctx context.Context, a Applicant) ([]byte, error)
 
 	// --- Lifetimes and buffers ---
 
@@ -172,13 +157,6 @@ type Kind struct {
 
 	// --- Generated code for clients ---
 
-	// Inputs, Messages, Requests and Answers are only for handlers that use raw bytes
-	// instead of Routes and Tells. Inputs and Messages list one value of each type
-	// that clients and the room send as JSON. Requests and Answers do the same for a
-	// [Requested] handler. They do not affect the room: "limpet types" generates
-	// TypeScript types from them. A non-empty string field becomes a literal type, so
-	// that clients can distinguish messages: Won{Event: "won"}.
-	Inputs, Messages, Requests, Answers []any
 	// Constants holds values that the page needs too, such as the size of the
 	// map. "limpet types" writes them to a JavaScript module, as JSON. Values of
 	// type time.Duration become milliseconds, at any depth. A deploy is refused if
@@ -287,9 +265,6 @@ func (k Kind) Checked() (Kind, error) {
 	if len(k.Names) > 0 && k.KeepFor == 0 {
 		k.KeepFor = ForEver
 	}
-	if err := k.takeAdmit(); err != nil {
-		return k, fmt.Errorf("kind %s: %w", k.Name, err)
-	}
 	if k.Durability == (Durability{}) {
 		k.Durability = k.defaultDurability()
 	}
@@ -353,22 +328,6 @@ func (k *Kind) defaultDurability() (d Durability) {
 		d = Checkpoint(time.Second)
 	}
 	return d
-}
-
-// takeAdmit moves the function of an OnAdmit route to k.Admit.
-func (k *Kind) takeAdmit() error {
-	for i, r := range k.Routes {
-		admit, ok := route.Route(r).Admit().(func(context.Context, Applicant) ([]byte, error))
-		if !ok {
-			continue
-		}
-		if k.Admit != nil {
-			return errors.New("both Admit and a route of OnAdmit are set")
-		}
-		k.Admit, k.Routes = admit, slices.Clone(k.Routes)
-		k.Routes[i] = Route(route.Route(r).WithAdmit(nil))
-	}
-	return nil
 }
 
 func checkName(s string) error {

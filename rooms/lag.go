@@ -6,8 +6,8 @@ import (
 )
 
 // RTT returns the round-trip time between the room and m's client: the median of the room's last five measurements,
-// which are a second apart, and at most one second. It returns 0 until the first measurement, and for clients that
-// predate lag compensation. The kind must set [Kind.MaxRewind].
+// which are a second apart, and at most one second. It returns 0 until the first measurement.
+// The kind must set [Kind.MaxRewind].
 //
 // A client can make its RTT look longer by delaying its responses, but not shorter.
 func RTT(m Member) time.Duration {
@@ -37,8 +37,8 @@ func ViewTime(m Member) time.Time {
 // It is the time at which the input would have arrived without an outage, and so includes the player's latency. Unlike
 // Now, it never stands still. Compare it with a time that [Recoverer.Recovered] does not move.
 //
-// Only after an outage does the client have a say, and the room accepts no time from before that outage. For clients
-// older than 0.12.0, and in all other calls, SentTime returns the present time.
+// Only after an outage does the client have a say, and the room accepts no time from before that outage. If the
+// client has sent no time, and in all other calls, SentTime returns the present time.
 func SentTime(m Member) time.Time {
 	if l, ok := m.(interface{ SentTime() time.Time }); ok {
 		return l.SentTime()

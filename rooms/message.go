@@ -48,47 +48,10 @@ func Send(r Room, to string, msg any) error {
 	return s.SendMessage(to, data)
 }
 
-// Message is a message between two rooms.
+// Message is a message between two rooms, as package roomtest shows it.
 type Message struct {
-	From, To string // room IDs, KIND/NAME; players cannot forge them
-	Data     []byte // valid only during the call; must not be modified
-}
-
-// Receiver is the form of [OnMessage] for raw bytes. It is implemented by handlers
-// that accept messages from other rooms. Receive returns the reply, which may be
-// nil, or an error; use [Refuse] to give the sender a reason. To reply later, see
-// [Defer].
-//
-// An error does not undo changes, and the sender takes it to mean that nothing
-// happened, so check first and change afterwards. A reply that exceeds
-// [MaxMessageBytes] is logged and replaced by an empty one.
-//
-// If Receive panics or hangs, the room is restored to before the call, and the
-// message fails. If that recurs, the same message from the same room fails
-// without a call, and after several failures similar messages wait; see [Handler].
-// So validate messages, and return errors.
-type Receiver interface {
-	Receive(r Room, msg Message) (reply []byte, err error)
-}
-
-// Replied is the form of [OnReply] for raw bytes. It is implemented by handlers
-// that receive the outcomes of their messages. Reply is called exactly once for
-// each successful [Send], when the outcome is durable in the target. The outcomes
-// from one room arrive in the order of the messages, except deferred ones. They
-// are not ordered with that room's own messages. reply is valid only during the
-// call.
-//
-// An error is definite: the target has rejected the message or will never see
-// it. It is a [*Refusal] if the target returned one, [ErrNoRoom], or another
-// error that says why. There is no timeout.
-//
-// If Reply panics or hangs, the room is restored to before the call, which is
-// retried later. If that recurs, similar outcomes wait for their first call too.
-//
-// Without Replied, and after the room has closed, replies are discarded and
-// errors are logged.
-type Replied interface {
-	Reply(r Room, sent Message, reply []byte, err error)
+	From, To string // room IDs, KIND/NAME
+	Data     []byte
 }
 
 // Limits for messages between rooms.

@@ -68,7 +68,8 @@ type Room interface {
 
 	// Labels returns a copy of the labels that matchmaking and room lists use. A
 	// room that was created by matchmaking starts with the requested labels,
-	// including its pool as [PoolLabel]. Labels are saved with the state.
+	// including its pool in the label "pool". Pools partition the rooms of a kind,
+	// for example by region or league. Labels are saved with the state.
 	Labels() map[string]string
 	// SetLabels replaces the labels. The pool is kept if labels does not specify
 	// one. A key or value is cut to [MaxLabelBytes]. Of more than [MaxLabels] labels,
@@ -105,10 +106,6 @@ const (
 	MaxNumbers    = 16 // metrics per call of Measure
 	MaxLabelBytes = 64 // length of a label key, a label value or a metric name
 )
-
-// PoolLabel is the label that holds a room's pool. Pools partition the rooms of
-// a kind for matchmaking, for example by region or league.
-const PoolLabel = "pool"
 
 // MemberID identifies a member. It is stable for the whole membership, across
 // reconnects and restores, and is never reused.
@@ -147,7 +144,7 @@ type Member interface {
 // [Kind.ResumeBytes]. Latest and Ephemeral are cheaper, and are meant for data
 // that is soon outdated. Neither overtakes an earlier reliable message.
 type Audience interface {
-	// Send is the form of [Tell] for raw bytes: it sends a reliable message.
+	// Send sends a reliable message. To send a Go value, use [Tell].
 	Send(payload []byte)
 	// Latest sends a message that replaces any queued message with the same key.
 	// Use it for values such as a position or a score.

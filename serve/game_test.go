@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/signin"
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/host"
 )
@@ -100,18 +101,18 @@ func (v variant) run() {
 	if v.Plain != nil {
 		os.Exit(host.Command(args, os.Stdout, os.Stderr, plainGame(*v.Plain)...))
 	}
-	kind := rooms.Kind{Name: cmp.Or(v.Kind, "count"), StateVersion: v.StateVersion, OneWay: v.OneWay, New: func() rooms.Handler {
+	kind := methods.Routed(rooms.Kind{Name: cmp.Or(v.Kind, "count"), StateVersion: v.StateVersion, OneWay: v.OneWay, New: func() rooms.Handler {
 		c := &counter{variant: v, word: *word, rehearsal: slices.Contains(args, "rehearse")}
 		if v.Forgets {
 			return struct {
-				rooms.Handler `cbor:"-"`
+				methods.Handler `cbor:"-"`
 			}{c}
 		}
 		if v.StateVersion > 1 && !v.OneWay {
 			return downgrader{c}
 		}
 		return c
-	}}
+	}})
 	kind.KeepFor = v.KeepFor
 	host.HandleFunc("GET /route", func(w http.ResponseWriter, r *http.Request) {
 		if resp, err := host.Backend(r).Get("/api/v1/rooms"); err == nil {

@@ -15,7 +15,6 @@ linters:
       - { path: '\.go$', linters: [errcheck, ineffassign] }
       - { linters: [staticcheck], text: ^(QF|ST1023) }
       - { path: ^internal/state/schema/json_test\.go$, text: ^SA5008 } # tests malformed tags
-      - { path: '(^test/|_test\.go$)', text: '^SA1019: .*rooms\.Lead ' } # deprecated functions keep their tests
 
 issues:
   max-issues-per-linter: 0

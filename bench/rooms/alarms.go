@@ -14,8 +14,14 @@ import (
 // Alarms returns the kinds of the benchmark of alarms.
 func Alarms() []api.Kind {
 	return []api.Kind{
-		{Name: "driver", New: func() api.Handler { return new(driver) }, EmptyAfter: time.Hour},
-		{Name: "clock", New: func() api.Handler { return new(clock) }, EmptyAfter: time.Second, CreatedBy: api.Rooms},
+		{
+			Name: "driver", New: func() api.Handler { return new(driver) }, EmptyAfter: time.Hour,
+			Routes: []api.Route{api.OnCommand((*driver).command), api.OnReply((*driver).reply)},
+		},
+		{
+			Name: "clock", New: func() api.Handler { return new(clock) }, EmptyAfter: time.Second, CreatedBy: api.Rooms,
+			Routes: []api.Route{api.OnMessage((*clock).receive)},
+		},
 	}
 }
 
@@ -51,8 +57,8 @@ type clock struct {
 
 func (c *clock) State() any { return c }
 
-func (c *clock) Receive(r api.Room, msg api.Message) ([]byte, error) {
-	if err := c.Due.UnmarshalText(msg.Data); err != nil || c.Due.IsZero() {
+func (c *clock) receive(r api.Room, _ string, data []byte) ([]byte, error) {
+	if err := c.Due.UnmarshalText(data); err != nil || c.Due.IsZero() {
 		return nil, err
 	}
 	return nil, api.SetAlarm(r, "ring", c.Due)
@@ -74,7 +80,7 @@ type driver struct {
 	sent, visited int      `cbor:"-"`
 }
 
-func (d *driver) Command(r api.Room, data []byte) ([]byte, error) {
+func (d *driver) command(r api.Room, data []byte) ([]byte, error) {
 	var run AlarmRun
 	if err := json.Unmarshal(data, &run); err != nil {
 		return nil, err
@@ -109,7 +115,7 @@ func (d *driver) sendNext(r api.Room) {
 	d.sent++
 }
 
-func (d *driver) Reply(r api.Room, _ api.Message, _ []byte, err error) {
+func (d *driver) reply(r api.Room, _ string, _, _ []byte, err error) {
 	if err != nil {
 		panic(err)
 	}

@@ -15,13 +15,16 @@ import (
 // Messages returns the kinds of the benchmark of messages between rooms.
 func Messages() []api.Kind {
 	relays := func() api.Handler { return new(relay) }
+	routes := []api.Route{
+		api.OnRequest((*relay).request), api.OnMessage((*relay).receive), api.OnReply((*relay).reply), api.OnCommand((*relay).command),
+	}
 	const anybody = api.Clients | api.Rooms
 	tasks := map[string]api.TaskFunc{"call": call}
 	return []api.Kind{
-		{Name: "journaled", New: relays, Durability: api.Journal(), Tasks: tasks, EmptyAfter: time.Hour, CreatedBy: anybody},
-		{Name: "checkpointed", New: relays, Durability: api.Checkpoint(time.Second), EmptyAfter: time.Hour, CreatedBy: anybody},
-		{Name: "large", New: largeRelay, Durability: api.Checkpoint(time.Second), EmptyAfter: time.Hour, CreatedBy: anybody},
-		{Name: "sender", New: func() api.Handler { return new(sender) }, Durability: api.None()},
+		{Name: "journaled", New: relays, Routes: routes, Durability: api.Journal(), Tasks: tasks, EmptyAfter: time.Hour, CreatedBy: anybody},
+		{Name: "checkpointed", New: relays, Routes: routes, Durability: api.Checkpoint(time.Second), EmptyAfter: time.Hour, CreatedBy: anybody},
+		{Name: "large", New: largeRelay, Routes: routes, Durability: api.Checkpoint(time.Second), EmptyAfter: time.Hour, CreatedBy: anybody},
+		{Name: "sender", New: func() api.Handler { return new(sender) }, Routes: []api.Route{api.OnMessage((*sender).receive)}, Durability: api.None()},
 	}
 }
 
@@ -34,7 +37,7 @@ type CallRun struct {
 	URL     string // if set, tasks post to it instead
 }
 
-// Latency is the time from Send until Receive, and until Reply.
+// Latency is the time from Send until the message is handled, and until its reply is.
 type Latency struct{ OneWay, RoundTrip time.Duration }
 
 // TokenVariable is the environment variable with the token for the backend API.
@@ -72,26 +75,26 @@ type ping struct {
 	Request api.ResponseID
 }
 
-// Request responds immediately to an empty request. Otherwise it pings the named room.
-func (g *relay) Request(r api.Room, _ api.Member, data []byte) ([]byte, error) {
+// request responds immediately to an empty request. Otherwise it pings the named room.
+func (g *relay) request(r api.Room, _ api.Member, data []byte) ([]byte, error) {
 	if len(data) == 0 {
 		return nil, nil
 	}
 	return nil, api.Send(r, string(data), ping{time.Now().UnixNano(), api.Defer(r)})
 }
 
-func (g *relay) Receive(_ api.Room, msg api.Message) ([]byte, error) {
+func (g *relay) receive(_ api.Room, _ string, data []byte) ([]byte, error) {
 	var p ping
-	if err := json.Unmarshal(msg.Data, &p); err != nil || p.Sent == 0 {
+	if err := json.Unmarshal(data, &p); err != nil || p.Sent == 0 {
 		return nil, err
 	}
 	return json.Marshal(time.Since(time.Unix(0, p.Sent)))
 }
 
-func (g *relay) Reply(r api.Room, sent api.Message, reply []byte, err error) {
+func (g *relay) reply(r api.Room, _ string, sent, reply []byte, err error) {
 	var p ping
 	var took Latency
-	if len(reply) == 0 || json.Unmarshal(sent.Data, &p) != nil || json.Unmarshal(reply, &took.OneWay) != nil {
+	if len(reply) == 0 || json.Unmarshal(sent, &p) != nil || json.Unmarshal(reply, &took.OneWay) != nil {
 		g.next(r, err == nil)
 		return
 	}
@@ -105,8 +108,8 @@ func (g *relay) Done(r api.Room, _ api.Task, _ []byte, failed *api.TaskError) {
 	g.next(r, failed == nil)
 }
 
-// Command starts a run, or returns the number of calls that are done. To a task it is what Receive is to a message.
-func (g *relay) Command(r api.Room, data []byte) ([]byte, error) {
+// command starts a run, or returns the number of calls that are done. To a task it is what receive is to a message.
+func (g *relay) command(r api.Room, data []byte) ([]byte, error) {
 	var run CallRun
 	if err := json.Unmarshal(data, &run); err != nil {
 		return nil, err
@@ -160,7 +163,7 @@ func call(ctx context.Context, t api.Task) ([]byte, error) {
 // sender sends one message to the room that it is given, and closes.
 type sender struct{ api.Base }
 
-func (*sender) Receive(r api.Room, msg api.Message) ([]byte, error) {
+func (*sender) receive(r api.Room, _ string, data []byte) ([]byte, error) {
 	r.Close("sent")
-	return nil, api.Send(r, string(msg.Data), payload)
+	return nil, api.Send(r, string(data), payload)
 }

@@ -43,7 +43,10 @@ type ordinary struct {
 }
 
 func ordinaryKind() api.Kind {
-	return api.Kind{Name: "ordinary", New: func() api.Handler { return new(ordinary) }, Routes: []api.Route{api.OnInput((*ordinary).steer)}}
+	return api.Kind{
+		Name: "ordinary", New: func() api.Handler { return new(ordinary) },
+		Routes: []api.Route{api.OnJoin((*ordinary).join), api.OnInput((*ordinary).steer)},
+	}
 }
 
 func (g *ordinary) State() any       { return &g.world }
@@ -62,7 +65,7 @@ func (g *ordinary) Start(r api.Room, _ api.Start) {
 	}
 }
 
-func (g *ordinary) Join(_ api.Room, m api.Member, _ []byte) error {
+func (g *ordinary) join(_ api.Room, m api.Member, _ []byte) error {
 	g.world.Players[m.ID()] = &Player{Entity: len(g.world.Players)}
 	return nil
 }

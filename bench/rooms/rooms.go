@@ -25,8 +25,10 @@ func Kinds(o Options) []api.Kind {
 	ticking, echo := common, common
 	ticking.Name, ticking.TickRate = "state", o.Tick
 	ticking.New = func() api.Handler { return &stateRoom{options: o, room: state.NewRoom(o.Size)} }
+	ticking.Routes = []api.Route{api.OnInput((*stateRoom).input)}
 	echo.Name = "echo"
 	echo.New = func() api.Handler { return &echoRoom{} }
+	echo.Routes = []api.Route{api.OnInput((*echoRoom).input)}
 	kinds := []api.Kind{ticking, echo, ordinaryKind()}
 	for name, make := range map[string]func() api.Handler{
 		"crowd":          func() api.Handler { return &crowd{} },
@@ -39,9 +41,17 @@ func Kinds(o Options) []api.Kind {
 	} {
 		k := common
 		k.Name, k.TickRate, k.ShareRate, k.New = name, o.Tick, o.Tick, make
+		k.Routes = []api.Route{api.OnJoin(world.join), api.OnInput(world.input)}
 		kinds = append(kinds, k)
 	}
 	return kinds
+}
+
+// world is the handler of a room that shares its state, or packs it by hand.
+type world interface {
+	api.Handler
+	join(r api.Room, m api.Member, data []byte) error
+	input(r api.Room, m api.Member, data []byte) error
 }
 
 // saved is the state of either room.
@@ -59,11 +69,11 @@ func (h *stateRoom) State() any { return &h.saved }
 // client counts them as duplicated, which is what they are.
 func (h *stateRoom) Start(api.Room, api.Start) { h.room.Continue(h.saved.Seq) }
 
-func (h *stateRoom) Join(api.Room, api.Member, []byte) error { return nil }
-func (h *stateRoom) Leave(api.Room, api.Member, api.Reason)  {}
-func (h *stateRoom) Input(_ api.Room, _ api.Member, data []byte) {
+func (h *stateRoom) Leave(api.Room, api.Member, api.Reason) {}
+func (h *stateRoom) input(_ api.Room, _ api.Member, data []byte) error {
 	h.room.Input(data)
 	h.saved.Inputs++
+	return nil
 }
 
 func (h *stateRoom) Tick(r api.Room, _ time.Duration) {
@@ -85,9 +95,9 @@ type echoRoom struct{ saved saved }
 
 func (h *echoRoom) State() any { return &h.saved }
 
-func (h *echoRoom) Join(api.Room, api.Member, []byte) error { return nil }
-func (h *echoRoom) Leave(api.Room, api.Member, api.Reason)  {}
-func (h *echoRoom) Input(_ api.Room, m api.Member, data []byte) {
+func (h *echoRoom) Leave(api.Room, api.Member, api.Reason) {}
+func (h *echoRoom) input(_ api.Room, m api.Member, data []byte) error {
 	h.saved.Inputs++
 	m.Ephemeral(data)
+	return nil
 }

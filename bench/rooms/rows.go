@@ -67,8 +67,8 @@ func (w *tileWorld) State() any                           { return &w.state }
 func (w *tileWorld) Shared() api.View                     { return &w.state.M }
 func (w *tileWorld) Eye(api.Member) (x, y, reach float64) { return width / 2, 0, 15 }
 
-// Join creates as many rows as its data says.
-func (w *tileWorld) Join(r api.Room, _ api.Member, data []byte) (err error) {
+// join creates as many rows as its data says.
+func (w *tileWorld) join(r api.Room, _ api.Member, data []byte) (err error) {
 	w.rows, err = strconv.Atoi(string(data))
 	for i := range w.rows {
 		w.set(r, &w.state.M, i)
@@ -129,6 +129,7 @@ func Rows() (kinds []api.Kind) {
 	} {
 		kinds = append(kinds, api.Kind{
 			Name: name, New: func() api.Handler { return &tileWorld{set: set} }, TickRate: 20, Durability: api.Checkpoint(time.Second),
+			Routes: []api.Route{api.OnJoin((*tileWorld).join)},
 		})
 	}
 	return kinds

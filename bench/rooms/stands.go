@@ -13,6 +13,6 @@ func (g *stands) Shared() api.View {
 	return &g.view
 }
 
-func (*stands) Join(api.Room, api.Member, []byte) error { return nil }
-func (*stands) Leave(api.Room, api.Member, api.Reason)  {}
-func (*stands) Input(api.Room, api.Member, []byte)      {}
+func (*stands) join(api.Room, api.Member, []byte) error  { return nil }
+func (*stands) Leave(api.Room, api.Member, api.Reason)   {}
+func (*stands) input(api.Room, api.Member, []byte) error { return nil }

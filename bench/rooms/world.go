@@ -51,18 +51,19 @@ func (g *bodies) born(r api.Room) *Body {
 	return &Body{X: side * r.Rand().Float64(), Y: side * r.Rand().Float64(), Aim: 2 * math.Pi * r.Rand().Float64(), Health: 100}
 }
 
-func (g *bodies) Join(r api.Room, m api.Member, _ []byte) error {
+func (g *bodies) join(r api.Room, m api.Member, _ []byte) error {
 	g.all[m.ID()] = g.born(r)
 	return nil
 }
 
 func (g *bodies) Leave(_ api.Room, m api.Member, _ api.Reason) { delete(g.all, m.ID()) }
 
-func (g *bodies) Input(_ api.Room, m api.Member, data []byte) {
+func (g *bodies) input(_ api.Room, m api.Member, data []byte) error {
 	if e, ok := state.Input(data); ok {
 		b := g.all[m.ID()]
 		b.Aim = math.Mod(b.Aim+0.1*math.Sin(float64(e.Number)/20+float64(e.Slot)), 2*math.Pi)
 	}
+	return nil
 }
 
 // Tick moves all, out at one side of the world and in at the other. About once in two seconds each is hit, and bots turn.
@@ -174,7 +175,7 @@ type hands struct {
 func (g *hands) State() any       { return &g.state }
 func (g *hands) Shared() api.View { return &g.state }
 
-func (g *hands) Join(_ api.Room, m api.Member, _ []byte) error {
+func (g *hands) join(_ api.Room, m api.Member, _ []byte) error {
 	if g.state.Hand == nil {
 		g.state.Hand = api.Own[int]{}
 	}
@@ -188,7 +189,7 @@ func (g *hands) Leave(_ api.Room, m api.Member, _ api.Reason) {
 	g.order = slices.DeleteFunc(g.order, func(id api.MemberID) bool { return id == m.ID() })
 }
 
-func (g *hands) Input(api.Room, api.Member, []byte) {}
+func (g *hands) input(api.Room, api.Member, []byte) error { return nil }
 
 func (g *hands) Tick(api.Room, time.Duration) {
 	if len(g.order) > 0 {

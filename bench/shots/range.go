@@ -21,7 +21,10 @@ const (
 
 // Kind returns the kind of the shooting range.
 func Kind() rooms.Kind {
-	return rooms.Kind{Name: "range", New: func() rooms.Handler { return new(shootingRange) }, MaxRewind: time.Second}
+	return rooms.Kind{
+		Name: "range", New: func() rooms.Handler { return new(shootingRange) }, MaxRewind: time.Second,
+		Routes: []rooms.Route{rooms.OnRequest((*shootingRange).request)},
+	}
 }
 
 type point struct {
@@ -52,7 +55,7 @@ func (g *shootingRange) Tick(r rooms.Room, dt time.Duration) {
 	g.past.Add(r.Now(), g.view.Target)
 }
 
-func (g *shootingRange) Request(r rooms.Room, m rooms.Member, data []byte) ([]byte, error) {
+func (g *shootingRange) request(r rooms.Room, m rooms.Member, data []byte) ([]byte, error) {
 	var aim point
 	if err := json.Unmarshal(data, &aim); err != nil {
 		return nil, err

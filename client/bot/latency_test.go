@@ -15,6 +15,7 @@ import (
 
 	"github.com/limpet-games/limpet/client/bot/internal/meter"
 	"github.com/limpet-games/limpet/internal/botproto"
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 )
 
@@ -91,14 +92,14 @@ func testKinds() []rooms.Kind {
 	newBoard := func() board { return board{chat{state: shown{Last: map[rooms.MemberID]int{}}}} }
 	newField := func() rooms.Handler { return &field{newBoard()} }
 	return []rooms.Kind{
-		{Name: "field", New: newField},
-		{Name: "fast", New: newField, TickRate: 60, ShareRate: 60},
-		{Name: "sparing", New: newField, ShareRate: 4},
-		{Name: "journaled", New: newField, Durability: rooms.Journal()},
-		{Name: "slow", New: func() rooms.Handler { return &slow{field{newBoard()}} }},
-		{Name: "still", New: func() rooms.Handler { return &still{newBoard()} }},
-		{Name: "board", New: func() rooms.Handler { return new(newBoard()) }},
-		{Name: "chat", New: func() rooms.Handler { return &chat{} }},
+		methods.Routed(rooms.Kind{Name: "field", New: newField}),
+		methods.Routed(rooms.Kind{Name: "fast", New: newField, TickRate: 60, ShareRate: 60}),
+		methods.Routed(rooms.Kind{Name: "sparing", New: newField, ShareRate: 4}),
+		methods.Routed(rooms.Kind{Name: "journaled", New: newField, Durability: rooms.Journal()}),
+		methods.Routed(rooms.Kind{Name: "slow", New: func() rooms.Handler { return &slow{field{newBoard()}} }}),
+		methods.Routed(rooms.Kind{Name: "still", New: func() rooms.Handler { return &still{newBoard()} }}),
+		methods.Routed(rooms.Kind{Name: "board", New: func() rooms.Handler { return new(newBoard()) }}),
+		methods.Routed(rooms.Kind{Name: "chat", New: func() rooms.Handler { return &chat{} }}),
 	}
 }
 

@@ -42,6 +42,7 @@ func Kind() rooms.Kind {
 		CreatedBy:  rooms.Clients,
 		Durability: rooms.Checkpoint(time.Second),
 		Routes: []rooms.Route{
+			rooms.OnJoin((*chat).join),
 			rooms.OnInput((*chat).talk), rooms.OnConfigure((*chat).configure), rooms.OnCommand((*chat).post),
 			rooms.OnInput((*chat).talkText), rooms.OnCommand((*chat).postText), rooms.OnInput((*chat).rename),
 		},
@@ -104,9 +105,9 @@ func (c *chat) Shared() rooms.View { return &c.state }
 // Measure publishes the number of lines as a metric.
 func (c *chat) Measure(_ rooms.Room, set func(string, float64)) { set("lines", float64(c.state.Said)) }
 
-// Join decodes the join data itself, to refuse bad JSON in its own words. A game that
-// does not need that uses [rooms.OnJoin], as package arena does.
-func (c *chat) Join(r rooms.Room, m rooms.Member, data []byte) error {
+// join decodes the join data itself, to refuse bad JSON in its own words. A game that
+// does not need that takes a struct, as package arena does.
+func (c *chat) join(r rooms.Room, m rooms.Member, data []byte) error {
 	var in struct{ Name string }
 	if len(data) > 0 && json.Unmarshal(data, &in) != nil {
 		return rooms.Refuse("join data must be a JSON object with name")

@@ -20,7 +20,7 @@ const (
 // accountRoom has a user's logins and sessions. Every login room that names the user is among its Logins, is Linking,
 // or has been sent a release, so a deletion finds them all.
 type accountRoom struct {
-	closedRoom
+	rooms.Base
 	state struct {
 		Account signin.Account
 		Proofs  []string // the latest that have opened a session
@@ -64,6 +64,7 @@ func accountKind() rooms.Kind {
 	return rooms.Kind{
 		Name: signin.AccountKind, PerUser: true, CreatedBy: rooms.Backend, New: func() rooms.Handler { return &accountRoom{} },
 		Routes: []rooms.Route{
+			noPlayers,
 			rooms.OnCommand((*accountRoom).read), rooms.OnCommand((*accountRoom).link), rooms.OnReply((*accountRoom).claimed),
 			rooms.OnCommand((*accountRoom).open), rooms.OnCommand((*accountRoom).end), rooms.OnCommand((*accountRoom).deleted),
 			rooms.OnCommand((*accountRoom).marked), rooms.OnCommand((*accountRoom).confirm), rooms.OnCommand((*accountRoom).unlink),

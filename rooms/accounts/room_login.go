@@ -6,16 +6,14 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// closedRoom is the base of rooms that no player enters.
-type closedRoom struct{ rooms.Base }
-
-func (closedRoom) Join(rooms.Room, rooms.Member, []byte) error {
+// noPlayers is the route for joins of the rooms that no player enters.
+var noPlayers = rooms.OnJoin(func(rooms.Handler, rooms.Room, rooms.Member, []byte) error {
 	return rooms.Refuse("players cannot join this room")
-}
+})
 
 // loginRoom decides whose a login is: the first account that claims it keeps it until its user removes or moves it, or is deleted.
 type loginRoom struct {
-	closedRoom
+	rooms.Base
 	state struct{ User string }
 }
 
@@ -36,6 +34,7 @@ func loginKind() rooms.Kind {
 	return rooms.Kind{
 		Name: signin.LoginKind, CreatedBy: rooms.Rooms, New: func() rooms.Handler { return &loginRoom{} },
 		Routes: []rooms.Route{
+			noPlayers,
 			rooms.OnMessage((*loginRoom).claim), rooms.OnMessage((*loginRoom).release), rooms.OnMessage((*loginRoom).owner),
 		},
 	}

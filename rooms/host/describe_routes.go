@@ -12,6 +12,7 @@ import (
 // describeRoutes adds the join data, settings, inputs, requests, commands and responses of typed routes to d.
 func describeRoutes(routes []rooms.Route, d *schema.Kind, structs *schema.Structs) error {
 	plain := map[route.Role]**schema.Type{route.Join: &d.Join, route.Create: &d.Create}
+	d.NoInputs = route.Has(routes, route.Request) && !route.Has(routes, route.Input)
 	for _, r := range routes {
 		r := route.Route(r)
 		in, out := r.Types()

@@ -17,12 +17,10 @@ func TestWrongDataIsRefusedAtStart(t *testing.T) {
 	}
 	for want, k := range map[string]rooms.Kind{
 		`kind cards: Shared: table.Owner is an interface, which cannot be shared: use a concrete type, or tag it share:"-"`: sharing("cards", &table{}),
-		`kind cards: Inputs[1]: host.move.Done is a channel, which JSON cannot encode: change its type, or tag it json:"-"`: {Name: "cards", New: kind.New, Inputs: []any{1, move{}}},
 		`kind cards: TickRate is 5, but handler *host.still has no method Tick(rooms.Room, time.Duration)`:                  {Name: "cards", New: func() rooms.Handler { return &still{} }, TickRate: 5},
 		`kind cards: Routes: host.move.Done is a channel, which JSON cannot encode: change its type, or tag it json:"-"`: {Name: "cards", New: kind.New, Routes: []rooms.Route{
 			rooms.OnInput(func(rooms.Handler, rooms.Room, rooms.Member, move) error { return nil })}},
-		`kind cards: constant "move": json: unsupported type: chan int`:                   {Name: "cards", New: kind.New, Constants: map[string]any{"move": move{}}},
-		`kind cards: Messages[0]: is nil, which has no type: list a value such as Move{}`: {Name: "cards", New: kind.New, Messages: []any{nil}},
+		`kind cards: constant "move": json: unsupported type: chan int`: {Name: "cards", New: kind.New, Constants: map[string]any{"move": move{}}},
 	} {
 		if _, _, err := announced([]rooms.Kind{k}); err == nil || err.Error() != want {
 			t.Errorf("got  %v\nwant %s", err, want)
@@ -50,6 +48,4 @@ type table struct{ Owner any }
 // still has no more than a handler must.
 type still struct{}
 
-func (*still) Join(rooms.Room, rooms.Member, []byte) error  { return nil }
-func (*still) Input(rooms.Room, rooms.Member, []byte)       {}
 func (*still) Leave(rooms.Room, rooms.Member, rooms.Reason) {}

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 )
 
@@ -20,7 +21,7 @@ func TestHostLabels(t *testing.T) {
 }
 
 func TestKindsPlacementIsChecked(t *testing.T) {
-	k := rooms.Kind{Name: "k", New: func() rooms.Handler { return nil }}
+	k := methods.Routed(rooms.Kind{Name: "k", New: func() rooms.Handler { return nil }})
 	for _, p := range []rooms.Placement{{}, rooms.LeastLoaded(), rooms.ByHash(), rooms.AtRandom(), rooms.ByLabels("region", "zone")} {
 		k.Placement = p
 		if _, err := k.Checked(); err != nil {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/rehearsal"
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/copies"
 	"github.com/limpet-games/limpet/snapshot"
@@ -100,6 +101,7 @@ func TestRehearseNamesLostData(t *testing.T) {
 	volatile.Durability = rooms.None()
 	upgraded := kind
 	upgraded.StateVersion, upgraded.New = 1, func() rooms.Handler { return new(forgetter) }
+	renamed, upgraded = methods.Routed(renamed), methods.Routed(upgraded)
 	meant := renamed
 	meant.Obsolete = []string{"State.Got"}
 	for _, tt := range []struct {

@@ -16,6 +16,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/link"
 	"github.com/limpet-games/limpet/internal/testkit/localnet"
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/engine"
@@ -38,7 +39,7 @@ func (g *tally) Input(r rooms.Room, _ rooms.Member, data []byte) {
 }
 
 func tallyKind(d rooms.Durability) rooms.Kind {
-	return rooms.Kind{Name: "tally", New: func() rooms.Handler { return &tally{} }, Durability: d}
+	return methods.Routed(rooms.Kind{Name: "tally", New: func() rooms.Handler { return &tally{} }, Durability: d})
 }
 
 // background runs something that ends when ctx does, and waits for that.

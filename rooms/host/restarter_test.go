@@ -103,8 +103,6 @@ type sharer struct {
 	shows any `cbor:"-"`
 }
 
-func (sharer) Join(rooms.Room, rooms.Member, []byte) error  { return nil }
-func (sharer) Input(rooms.Room, rooms.Member, []byte)       {}
 func (sharer) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
 
 type plain struct {

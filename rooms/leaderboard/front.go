@@ -83,7 +83,7 @@ func (f *front) Start(r rooms.Room, why rooms.Start) {
 	}
 }
 
-func (f *front) Join(r rooms.Room, _ rooms.Member, _ []byte) error {
+func (f *front) join(r rooms.Room, _ rooms.Member, _ []byte) error {
 	f.followConfig(r)
 	return nil
 }

@@ -17,6 +17,7 @@ package leaderboard
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -47,6 +48,11 @@ type Config struct {
 	// shard refuses new entries before it outgrows this size. Raise both to make room,
 	// up to 8 MiB. Queries of rooms show a shard's num.users and num.percent_full.
 	CheckpointBytes int
+
+	// Admit decides who may read the board: an error rejects a player or a spectator of the
+	// main room. It runs outside the room, like the admit function of [rooms.OnAdmit]. If it
+	// is nil, anybody who may connect can read the board.
+	Admit func(ctx context.Context, a rooms.Applicant) error
 }
 
 // Mode determines how a new score changes a user's entry.
@@ -136,7 +142,7 @@ func (c Config) check() error {
 }
 
 // Kinds returns the kinds of the main room and of the shards, for host.Main. The caller may
-// change fields such as Admit.
+// change fields such as MaxSpectators.
 func (b *Board) Kinds() []rooms.Kind {
 	numbers := make([]string, len(b.shards))
 	for i := range numbers {
@@ -151,7 +157,7 @@ func (b *Board) Kinds() []rooms.Kind {
 		Grace:         5 * time.Second,
 		EmptyAfter:    idleFor,
 		Routes: []rooms.Route{
-			rooms.OnRequest((*front).request), rooms.OnMessage((*front).query),
+			b.joinRoute(), rooms.OnRequest((*front).request), rooms.OnMessage((*front).query),
 			rooms.OnMessage((*front).changed), rooms.OnReply((*front).probed),
 			rooms.OnCommand(forward[Score]), rooms.OnCommand(forward[Rename]),
 			rooms.OnCommand(forward[Remove]), rooms.OnCommand(forward[Readmit]),
@@ -163,12 +169,23 @@ func (b *Board) Kinds() []rooms.Kind {
 		New:        func() rooms.Handler { return &shard{board: b} },
 		EmptyAfter: idleFor,
 		Routes: []rooms.Route{
-			rooms.OnMessage((*shard).score), rooms.OnMessage((*shard).rename),
+			rooms.OnJoin((*shard).join), rooms.OnMessage((*shard).score), rooms.OnMessage((*shard).rename),
 			rooms.OnMessage((*shard).remove), rooms.OnMessage((*shard).readmit),
 			rooms.OnMessage((*shard).probe), rooms.OnReply((*shard).reported),
 			rooms.OnCommand((*shard).deleteUser), rooms.OnCommand((*shard).exportUser),
 		},
 	}}
+}
+
+// joinRoute returns the main room's route for joins.
+func (b *Board) joinRoute() rooms.Route {
+	if b.config.Admit == nil {
+		return rooms.OnJoin((*front).join)
+	}
+	return rooms.OnAdmit(
+		func(ctx context.Context, a rooms.Applicant) ([]byte, error) { return nil, b.config.Admit(ctx, a) },
+		func(f *front, r rooms.Room, m rooms.Member, data, _ []byte) error { return f.join(r, m, data) },
+	)
 }
 
 // Room returns the ID of the main room, to which rooms send a [Query].

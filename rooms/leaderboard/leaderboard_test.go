@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/leaderboard"
 	"github.com/limpet-games/limpet/rooms/roomtest"
@@ -64,12 +65,11 @@ var start = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC) // of a roomtest.World
 func newWorld(t *testing.T, c leaderboard.Config) *world {
 	c.Name, c.Shards = "wins", cmp.Or(c.Shards, 4)
 	w := &world{t: t, board: leaderboard.New(c)}
-	w.World = roomtest.NewWorld(t, append(w.board.Kinds(), rooms.Kind{
+	w.World = roomtest.NewWorld(t, append(w.board.Kinds(), methods.Routed(rooms.Kind{
 		Name: "game", New: func() rooms.Handler { return new(game) }, Routes: []rooms.Route{rooms.OnCommand((*game).relay)},
-	}, rooms.Kind{
+	}), methods.Admitting(rooms.Kind{
 		Name: "reader", New: func() rooms.Handler { return rooms.Base{} },
-		Admit: func(ctx context.Context, a rooms.Applicant) ([]byte, error) { w.read(ctx, a); return nil, nil },
-	})...)
+	}, func(ctx context.Context, a rooms.Applicant) ([]byte, error) { w.read(ctx, a); return nil, nil }))...)
 	w.page = w.Join(w.board.Room(), "ann", nil)
 	return w
 }
@@ -531,5 +531,21 @@ func TestInvalidConfigPanics(t *testing.T) {
 			leaderboard.New(c)
 			t.Errorf("%+v is accepted", c)
 		}()
+	}
+}
+
+func TestAdmitDecidesWhoReads(t *testing.T) {
+	w := newWorld(t, leaderboard.Config{Admit: func(_ context.Context, a rooms.Applicant) error {
+		if a.User != "ann" {
+			return rooms.Refuse("members only")
+		}
+		return nil
+	}})
+	w.submit("ann", 3)
+	if res := w.ask(query{Top: 1}); len(res.Entries) != 1 {
+		t.Errorf("an admitted player reads %+v", res)
+	}
+	if _, err := w.TryJoin(w.board.Room(), "bob", nil); err == nil || !strings.Contains(err.Error(), "members only") {
+		t.Errorf("another player joins: %v", err)
 	}
 }

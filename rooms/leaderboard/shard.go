@@ -45,7 +45,7 @@ func (s *shard) Start(r rooms.Room, why rooms.Start) {
 	}
 }
 
-func (s *shard) Join(rooms.Room, rooms.Member, []byte) error {
+func (s *shard) join(rooms.Room, rooms.Member, []byte) error {
 	return refuse("players join %s", s.board.Room())
 }
 

@@ -47,9 +47,9 @@ type Config struct {
 	// is one minute.
 	PartyWait time.Duration
 
-	// Ticket returns a player's rating and party. It runs outside the room, as
-	// [rooms.Kind.Admit] does, and an error rejects the player. If it is nil, all
-	// players have the rating 0 and no party.
+	// Ticket returns a player's rating and party. It runs outside the room, like the
+	// admit function of [rooms.OnAdmit], and an error rejects the player. If it is nil,
+	// all players have the rating 0 and no party.
 	Ticket func(ctx context.Context, a rooms.Applicant) (Ticket, error)
 }
 
@@ -137,36 +137,41 @@ func Kind(c Config) rooms.Kind {
 	if err := check(c.Match, rules, partyWait); err != nil {
 		panic(fmt.Sprintf("matchmaking: queue %s: %v", c.Name, err))
 	}
-	k := rooms.Kind{
+	join := rooms.OnJoin(func(q *queue, r rooms.Room, m rooms.Member, data []byte) error { return q.Join(r, m, data, nil) })
+	if c.Ticket != nil {
+		join = rooms.OnAdmit(func(ctx context.Context, a rooms.Applicant) ([]byte, error) {
+			t, err := c.Ticket(ctx, a)
+			if err != nil {
+				return nil, err
+			}
+			return t.encode(rules)
+		}, (*queue).Join)
+	}
+	return rooms.Kind{
 		Name:       c.Name,
 		New:        func() rooms.Handler { return newQueue(c.Match, rules, partyWait) },
 		MaxMembers: maxTickets,
 		KeepFor:    time.Hour, // an empty queue holds nothing
 		ShareRate:  2,
-		Routes:     []rooms.Route{rooms.OnMessage((*queue).backfill)},
+		Routes:     []rooms.Route{join, rooms.OnMessage((*queue).backfill)},
 	}
-	if c.Ticket != nil {
-		k.Admit = func(ctx context.Context, a rooms.Applicant) ([]byte, error) {
-			t, err := c.Ticket(ctx, a)
-			if err != nil {
-				return nil, err
-			}
-			if err := t.check(rules.TeamSize); err != nil {
-				return nil, err
-			}
-			if t.Data != nil {
-				data, err := json.Marshal(t.Data)
-				if limit := min(maxDataBytes, maxMatchDataBytes/(rules.Teams*rules.TeamSize)); err == nil && len(data) > limit {
-					err = fmt.Errorf("its JSON has %d bytes; the limit is %d", len(data), limit)
-				}
-				if err != nil {
-					return nil, fmt.Errorf("ticket's Data: %w", err)
-				}
-			}
-			return json.Marshal(t)
+}
+
+// encode returns the JSON of a valid ticket.
+func (t Ticket) encode(rules matching.Rules) ([]byte, error) {
+	if err := t.check(rules.TeamSize); err != nil {
+		return nil, err
+	}
+	if t.Data != nil {
+		data, err := json.Marshal(t.Data)
+		if limit := min(maxDataBytes, maxMatchDataBytes/(rules.Teams*rules.TeamSize)); err == nil && len(data) > limit {
+			err = fmt.Errorf("its JSON has %d bytes; the limit is %d", len(data), limit)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("ticket's Data: %w", err)
 		}
 	}
-	return k
+	return json.Marshal(t)
 }
 
 func check(match string, r matching.Rules, partyWait time.Duration) error {

@@ -106,13 +106,13 @@ func (q *queue) countParty(party string, now time.Time) {
 
 // Join adds a player. A user has one place, so that it cannot get two matches: a
 // second tab takes over the place of the first.
-func (q *queue) Join(r rooms.Room, m rooms.Member, _ []byte) error {
+func (q *queue) Join(r rooms.Room, m rooms.Member, _, ticket []byte) error {
 	var t struct {
 		Ticket
 		Data json.RawMessage
 	}
-	if data := rooms.Admitted(m); len(data) > 0 {
-		if err := json.Unmarshal(data, &t); err != nil {
+	if len(ticket) > 0 {
+		if err := json.Unmarshal(ticket, &t); err != nil {
 			return fmt.Errorf("decode ticket: %w", err)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/matchmaking"
 	"github.com/limpet-games/limpet/rooms/roomtest"
@@ -66,10 +67,9 @@ func newWorld(t *testing.T, c matchmaking.Config) world {
 		return ticket, err
 	}
 	outage := new(error)
-	match := rooms.Kind{
+	match := methods.Admitting(rooms.Kind{
 		Name: "arena", New: func() rooms.Handler { return &arena{} }, CreatedBy: rooms.Backend,
-		Admit: func(context.Context, rooms.Applicant) ([]byte, error) { return nil, *outage },
-	}
+	}, func(context.Context, rooms.Applicant) ([]byte, error) { return nil, *outage })
 	return world{roomtest.NewWorld(t, matchmaking.Kind(c), match), t, outage}
 }
 
@@ -279,7 +279,7 @@ func TestPlayerSeesHowMuchOfThePartyIsThere(t *testing.T) {
 func TestPlayersLearnThatTheMatchKindIsWrong(t *testing.T) {
 	for _, match := range []string{"arnea", "arena"} {
 		w := roomtest.NewWorld(t, matchmaking.Kind(matchmaking.Config{Name: "ranked", Match: match}),
-			rooms.Kind{Name: "arena", New: func() rooms.Handler { return &arena{} }, MaxMembers: 1})
+			methods.Routed(rooms.Kind{Name: "arena", New: func() rooms.Handler { return &arena{} }, MaxMembers: 1}))
 		ann, bob := w.Join("ranked/eu", "ann", nil), w.Join("ranked/eu", "bob", nil)
 		w.Advance(2 * time.Minute)
 		for _, p := range []*roomtest.Player{ann, bob} {

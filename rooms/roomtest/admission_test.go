@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
 )
@@ -20,22 +21,19 @@ type foyer struct {
 
 func (f *foyer) State() any { return f }
 
-func (f *foyer) Join(_ rooms.Room, m rooms.Member, _ []byte) error {
-	f.Results = append(f.Results, string(rooms.Admitted(m)))
+func (f *foyer) JoinAdmitted(_ rooms.Room, m rooms.Member, _, admitted []byte) error {
+	f.Results = append(f.Results, string(admitted))
 	return nil
 }
 
 func (f *foyer) Input(r rooms.Room, m rooms.Member, name []byte) {
-	if late := rooms.Admitted(m); late != nil {
-		panic("a result after Join: " + string(late))
-	}
-	if _, err := rooms.Lead(r, rooms.To{Kind: "foyer", Name: string(name), Data: func(rooms.Member) []byte { return []byte("sword") }}, m); err != nil {
+	if _, err := methods.Lead(r, rooms.To{Kind: "foyer", Name: string(name), Join: func(rooms.Member) any { return []byte("sword") }}, m); err != nil {
 		panic(err)
 	}
 }
 
 func foyerKind(d rooms.Durability, admit func(context.Context, rooms.Applicant) ([]byte, error)) rooms.Kind {
-	return rooms.Kind{Name: "foyer", New: func() rooms.Handler { return &foyer{} }, Durability: d, Admit: admit}
+	return methods.Admitting(rooms.Kind{Name: "foyer", New: func() rooms.Handler { return &foyer{} }, Durability: d}, admit)
 }
 
 func wantResults(t *testing.T, rt *roomtest.Room, want string) {
@@ -170,7 +168,7 @@ func (g *registry) Receive(r rooms.Room, msg rooms.Message) ([]byte, error) {
 func TestLookup(t *testing.T) {
 	var failure error
 	w := roomtest.NewWorld(t,
-		rooms.Kind{Name: "registry", New: func() rooms.Handler { return &registry{} }, Durability: rooms.Journal()},
+		methods.Routed(rooms.Kind{Name: "registry", New: func() rooms.Handler { return &registry{} }, Durability: rooms.Journal()}),
 		foyerKind(rooms.Journal(), func(ctx context.Context, a rooms.Applicant) ([]byte, error) {
 			reply := "unchanged"
 			failure = a.Lookup(ctx, a.User, a.Data, &reply)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
 )
@@ -39,7 +40,7 @@ func (*calendar) schedule(r rooms.Room) error {
 
 func TestAlarmLoadsRoom(t *testing.T) {
 	for _, d := range []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()} {
-		w := roomtest.NewWorld(t, rooms.Kind{Name: "calendar", New: func() rooms.Handler { return &calendar{} }, Durability: d})
+		w := roomtest.NewWorld(t, methods.Routed(rooms.Kind{Name: "calendar", New: func() rooms.Handler { return &calendar{} }, Durability: d}))
 		ann := w.Join("calendar/ann", "ann", nil)
 		rt := ann.Room()
 		w.Crash()
@@ -88,7 +89,7 @@ func TestSetAlarmErrors(t *testing.T) {
 			}
 			err = rooms.SetAlarm(r, tt.name, time.Date(tt.year, 1, 1, 0, 0, 0, 0, time.UTC))
 		}
-		rt := roomtest.New(t, rooms.Kind{Name: "calendar", New: func() rooms.Handler { return &calendar{do: do} }, Durability: tt.durability})
+		rt := roomtest.New(t, methods.Routed(rooms.Kind{Name: "calendar", New: func() rooms.Handler { return &calendar{do: do} }, Durability: tt.durability}))
 		rt.Join("ann", nil).Input("do")
 		if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("%s: the error is %v, want %q", tt.name, err, tt.want)

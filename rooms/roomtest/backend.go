@@ -9,7 +9,7 @@ import (
 )
 
 // Create is like [New], but creates the room with settings, as a backend does.
-// The settings are passed to the handler's Configure: a []byte or string as is,
+// The settings are passed to its route for them: a []byte or string as is,
 // any other value as JSON. The error is the one that the backend would receive,
 // such as "refused: no such map".
 func Create(t T, kind rooms.Kind, settings any) (*Room, error) {

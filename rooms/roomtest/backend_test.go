@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
 )
@@ -50,7 +51,7 @@ func TestBackend(t *testing.T) {
 		"checkpoint": rooms.Checkpoint(time.Minute), "journal": rooms.Journal(), "none": rooms.None(),
 	} {
 		t.Run(name, func(t *testing.T) {
-			kind := rooms.Kind{Name: "match", New: func() rooms.Handler { return &match{} }, Durability: durability}
+			kind := methods.Routed(rooms.Kind{Name: "match", New: func() rooms.Handler { return &match{} }, Durability: durability})
 			if _, err := roomtest.Create(t, kind, `{"map":""}`); err == nil || err.Error() != "refused: no such map" {
 				t.Errorf("bad settings: %v", err)
 			}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
 )
@@ -21,10 +22,10 @@ type huntState struct {
 }
 
 func huntKind() rooms.Kind {
-	return rooms.Kind{
+	return methods.Routed(rooms.Kind{
 		Name: "hunt", TickRate: 10, Durability: rooms.Checkpoint(time.Second),
 		New: func() rooms.Handler { return &hunt{huntState{Won: map[rooms.MemberID]int{}}} },
-	}
+	})
 }
 
 func (h *hunt) State() any                                           { return &h.state }
@@ -102,7 +103,7 @@ func TestWaitsOfATestLetTimePass(t *testing.T) {
 }
 
 func TestBotsAsk(t *testing.T) {
-	rt := roomtest.New(t, rooms.Kind{Name: "shop", New: func() rooms.Handler { return &shop{} }})
+	rt := roomtest.New(t, methods.Routed(rooms.Kind{Name: "shop", New: func() rooms.Handler { return &shop{} }}))
 	got := []string{}
 	rt.Go(func() {
 		bot := rt.Join("bot", nil)

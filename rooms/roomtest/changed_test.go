@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
 )
@@ -34,7 +35,7 @@ func (o *orchard) Input(r rooms.Room, _ rooms.Member, data []byte) {
 }
 
 func orchardKind(d rooms.Durability) rooms.Kind {
-	return rooms.Kind{Name: "orchard", Durability: d, New: func() rooms.Handler { return &orchard{Trees: map[int8]int{}} }}
+	return methods.Routed(rooms.Kind{Name: "orchard", Durability: d, New: func() rooms.Handler { return &orchard{Trees: map[int8]int{}} }})
 }
 
 func TestMarkedRowsSurviveCrashesAndMigrations(t *testing.T) {

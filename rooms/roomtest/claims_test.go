@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"testing"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
 )
@@ -22,7 +23,7 @@ func (club) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
 func (club) Input(rooms.Room, rooms.Member, []byte)       {}
 
 func TestClaimsReachTheJoin(t *testing.T) {
-	rt := roomtest.New(t, rooms.Kind{Name: "club", New: func() rooms.Handler { return club{} }})
+	rt := roomtest.New(t, methods.Routed(rooms.Kind{Name: "club", New: func() rooms.Handler { return club{} }}))
 	if _, err := rt.TryJoinWith("ann", nil, map[string]bool{"paid": true}); err != nil {
 		t.Error(err)
 	}

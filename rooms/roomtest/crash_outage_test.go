@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
 )
@@ -75,12 +76,12 @@ func TestRulesDoNotSeeACrash(t *testing.T) {
 		kind rooms.Kind
 		want string
 	}{
-		{rooms.Kind{New: plain, Durability: rooms.Checkpoint(time.Second)}, "start:3 move:3 -cyd:2 timer:2"},
-		{rooms.Kind{New: ticking}, "start:3 move:3 -cyd:2 timer:2"},
-		{rooms.Kind{New: pausing}, "start:3 move:3 40s:3 -cyd:2 timer:2"},
-		{rooms.Kind{New: plain, Durability: journal}, "start:3 move:3 -cyd:2 timer:2"},
-		{rooms.Kind{New: ticking, Durability: journal}, "start:3 move:3 -cyd:2 timer:2"},
-		{rooms.Kind{New: pausing, Durability: journal}, "start:3 move:3 40s:3 -cyd:2 timer:2"},
+		{methods.Routed(rooms.Kind{New: plain, Durability: rooms.Checkpoint(time.Second)}), "start:3 move:3 -cyd:2 timer:2"},
+		{methods.Routed(rooms.Kind{New: ticking}), "start:3 move:3 -cyd:2 timer:2"},
+		{methods.Routed(rooms.Kind{New: pausing}), "start:3 move:3 40s:3 -cyd:2 timer:2"},
+		{methods.Routed(rooms.Kind{New: plain, Durability: journal}), "start:3 move:3 -cyd:2 timer:2"},
+		{methods.Routed(rooms.Kind{New: ticking, Durability: journal}), "start:3 move:3 -cyd:2 timer:2"},
+		{methods.Routed(rooms.Kind{New: pausing, Durability: journal}), "start:3 move:3 40s:3 -cyd:2 timer:2"},
 	} {
 		tc.kind.Name = "witness"
 		rt := roomtest.New(t, tc.kind)
@@ -108,7 +109,7 @@ func TestRulesDoNotSeeACrash(t *testing.T) {
 
 func TestTurnClockStopsDuringAnOutage(t *testing.T) {
 	for _, d := range []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()} {
-		rt := roomtest.New(t, rooms.Kind{Name: "witness", Durability: d, New: func() rooms.Handler { return new(pausingWitness) }})
+		rt := roomtest.New(t, methods.Routed(rooms.Kind{Name: "witness", Durability: d, New: func() rooms.Handler { return new(pausingWitness) }}))
 		rt.Join("ann", nil)
 		rt.Checkpoint()
 		rt.Advance(time.Second)
@@ -137,7 +138,7 @@ func (w *extendingWitness) Input(r rooms.Room, _ rooms.Member, how []byte) {
 
 func TestTurnThatAResentInputBeginsHasItsFullTime(t *testing.T) {
 	for _, how := range []string{"timer", "alarm"} {
-		rt := roomtest.New(t, rooms.Kind{Name: "witness", Durability: rooms.Journal(), New: func() rooms.Handler { return new(extendingWitness) }})
+		rt := roomtest.New(t, methods.Routed(rooms.Kind{Name: "witness", Durability: rooms.Journal(), New: func() rooms.Handler { return new(extendingWitness) }}))
 		ann := rt.Join("ann", nil)
 		rt.CrashFor(40*time.Second, func() { ann.Input(how) })
 		for range 2 { // from the journal, and then from a checkpoint

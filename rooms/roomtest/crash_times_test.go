@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
 )
@@ -74,7 +75,7 @@ func (s *tickingRecoverer) Recovered(_ rooms.Room, down time.Duration) {
 var durabilities = []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()}
 
 func timedRoom(t *testing.T, d rooms.Durability, h func() rooms.Handler) (rt *roomtest.Room, ann, bob *roomtest.Player) {
-	rt = roomtest.New(t, rooms.Kind{Name: "watch", Durability: d, New: h})
+	rt = roomtest.New(t, methods.Routed(rooms.Kind{Name: "watch", Durability: d, New: h}))
 	ann, bob = rt.Join("ann", nil), rt.Join("bob", nil)
 	rt.Advance(time.Second)
 	rt.Checkpoint()

@@ -28,7 +28,7 @@ type Game struct {
 	// without types, they are whole inputs.
 	Words []string
 	// Tasks holds fakes for the functions of [rooms.Kind.Tasks], by name. Other tasks
-	// fail, so that no real service is called. Kind.Admit is called as it is.
+	// fail, so that no real service is called. The admit function is called as it is.
 	Tasks map[string]rooms.TaskFunc
 	// Setup, if set, runs before each script, for example to create rooms as a backend does,
 	// or to reset what an invariant remembers.

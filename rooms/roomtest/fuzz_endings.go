@@ -19,9 +19,9 @@ import (
 const (
 	// endingsWork is the limit for all endings. It pays for about 20 minutes of a small room with 60 ticks a second.
 	endingsWork = 6 * fixedWork
-	// A kind's long ending lasts this many times as long as its longest other one.
+	// A kind's long ending lasts this many times as long as its longest timer.
 	maxRounds = 10
-	// Without another one, it has these limits.
+	// Without a timer, it has these limits.
 	untimedWork = fixedWork
 	untimedWait = 10 * time.Minute
 
@@ -165,7 +165,7 @@ func (g *fuzzer) playEndings(limit int) bool {
 		if tried[id] = true; !play(e, limit) {
 			return false
 		}
-		if e.wait > longest[id.kind].wait {
+		if e.length > longest[id.kind].length {
 			longest[id.kind] = e
 		}
 	}
@@ -175,7 +175,7 @@ func (g *fuzzer) playEndings(limit int) bool {
 		e, most := ticking[kind], min(share, untimedWork/len(ticking))
 		if round, ok := longest[kind]; ok {
 			e, most = round, share
-			e.wait *= maxRounds
+			e.wait = maxRounds * e.length
 		}
 		if most > 0 && !play(e, most) {
 			return false

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
 )
@@ -62,9 +63,9 @@ func (d *derby) Input(rooms.Room, rooms.Member, []byte) {
 }
 
 func derbyGame(rate int, rules derby) roomtest.Game {
-	return roomtest.Game{Kinds: []rooms.Kind{{
+	return roomtest.Game{Kinds: []rooms.Kind{methods.Routed(rooms.Kind{
 		Name: "derby", TickRate: rate, MaxMembers: 8, Durability: everySecond, New: func() rooms.Handler { return new(rules) },
-	}}}
+	})}}
 }
 
 func TestFuzzReachesTheEndOfAMatch(t *testing.T) {

@@ -186,7 +186,7 @@ func (x *explorer) joinStep(user, action, room string) step {
 	to, typed := route.First(x.w.kinds[kindOf(room)].Routes, route.Join)
 	if in, _ := to.Types(); typed && !to.Raw() && in.Size() > 0 && x.rng.IntN(8) > 0 {
 		x.invent(&s, x.newValue(in), nil, false)
-	} else if !typed && len(x.Words) > 0 && x.rng.IntN(8) == 0 {
+	} else if (!typed || to.Raw()) && len(x.Words) > 0 && x.rng.IntN(8) == 0 {
 		s.data = pick(x.rng, x.Words)
 	}
 	return s
@@ -211,11 +211,6 @@ func (x *explorer) sendStep(s step) step {
 			if !x.reached[routeID{rt.kind.Name, r.Role(), r.Name()}].accepted {
 				unreached = append(unreached, choices[len(choices)-1])
 			}
-		}
-	}
-	for i, examples := range [][]any{rt.kind.Inputs, rt.kind.Requests} {
-		for _, v := range examples {
-			choices = append(choices, choice{[]route.Role{route.Input, route.Request}[i], func() fresh { return copyOf(v) }})
 		}
 	}
 	if len(choices) == 0 || x.rng.IntN(50) == 0 {

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
 )
@@ -113,12 +114,12 @@ func (g *pausingBlitz) Recovered(r rooms.Room, down time.Duration) {
 }
 
 func blitzWith(trait string, d rooms.Durability) roomtest.Game {
-	k := rooms.Kind{Name: "blitz", MaxMembers: 2, Durability: d,
-		New: func() rooms.Handler { return &blitz{trait: trait} }, Routes: []rooms.Route{rooms.OnInput((*blitz).punch)}}
+	k := methods.Routed(rooms.Kind{Name: "blitz", MaxMembers: 2, Durability: d,
+		New: func() rooms.Handler { return &blitz{trait: trait} }, Routes: []rooms.Route{rooms.OnInput((*blitz).punch)}})
 	if trait == "pauses" {
 		k.New, k.Routes = func() rooms.Handler { return new(pausingBlitz) }, []rooms.Route{rooms.OnInput((*pausingBlitz).punch)}
 	}
-	return roomtest.Game{Kinds: []rooms.Kind{k}}
+	return roomtest.Game{Kinds: []rooms.Kind{methods.Routed(k)}}
 }
 
 // fuzzAfter runs Fuzz in a new directory, with a saved script.
@@ -179,6 +180,7 @@ func TestFuzzSeesRefusalsThatAreHeldBack(t *testing.T) {
 			g.state.Tries++
 			return nil, rooms.Refuse("illegal")
 		})}
+		g.Kinds[0] = methods.Routed(g.Kinds[0])
 		wantFinding(t, fuzzAfter(t, "", g), `"refusal blitz EnPrise State.Tries"`)
 	}
 }
@@ -223,9 +225,9 @@ func (g *ledgerRoom) Input(r rooms.Room, _ rooms.Member, _ []byte) {
 
 func TestFuzzTellsCapsFromGrowth(t *testing.T) {
 	game := func(lineBytes, limit int, pause time.Duration) roomtest.Game {
-		return roomtest.Game{Kinds: []rooms.Kind{{Name: "log", New: func() rooms.Handler {
+		return roomtest.Game{Kinds: []rooms.Kind{methods.Routed(rooms.Kind{Name: "log", New: func() rooms.Handler {
 			return &ledgerRoom{line: strings.Repeat("x", lineBytes), limit: limit, pause: pause}
-		}}}}
+		}})}}
 	}
 	const flood = "ann join log\nann flood-input log x"
 	endless := game(500, 1<<30, 0)
@@ -256,8 +258,8 @@ func (g *benchRoom) Join(r rooms.Room, m rooms.Member, _ []byte) error {
 }
 
 func TestFuzzCreatesRoomsWithSettings(t *testing.T) {
-	kind := rooms.Kind{Name: "bench", New: func() rooms.Handler { return new(benchRoom) }, CreatedBy: rooms.Backend,
-		Routes: []rooms.Route{rooms.OnCreate((*benchRoom).create)}}
+	kind := methods.Routed(rooms.Kind{Name: "bench", New: func() rooms.Handler { return new(benchRoom) }, CreatedBy: rooms.Backend,
+		Routes: []rooms.Route{rooms.OnCreate((*benchRoom).create)}})
 	got := fuzzAfter(t, "", roomtest.Game{Kinds: []rooms.Kind{kind}})
 	wantFinding(t, got, ` create bench {"settings":{"Seats":`)
 	wantFinding(t, got, "index out of range [2]")
@@ -284,7 +286,7 @@ func (g *breeder) Input(r rooms.Room, m rooms.Member, data []byte) {
 }
 
 func TestFloodThatCreatesRoomsEnds(t *testing.T) {
-	kind := rooms.Kind{Name: "breeder", New: func() rooms.Handler { return new(breeder) }, CreatedBy: rooms.Clients | rooms.Rooms}
+	kind := methods.Routed(rooms.Kind{Name: "breeder", New: func() rooms.Handler { return new(breeder) }, CreatedBy: rooms.Clients | rooms.Rooms})
 	count := func(w *roomtest.World) error { return fmt.Errorf("%d rooms", len(w.Rooms("breeder"))) }
 	for input, want := range map[string]string{"rematch": "AtRest: 2 rooms", "send": "AtRest: 33 rooms"} {
 		wantFinding(t, fuzzAfter(t, "ann join breeder\nann flood-input breeder "+input, roomtest.Game{Kinds: []rooms.Kind{kind}, AtRest: count}), want)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
 )
@@ -20,7 +21,7 @@ type seating struct {
 func (s *seating) Join(r rooms.Room, m rooms.Member, _ []byte) error { return s.joined(r, m) }
 
 func seatingKind(seats int, joined func(rooms.Room, rooms.Member) error) rooms.Kind {
-	return rooms.Kind{Name: "table", MaxMembers: seats, New: func() rooms.Handler { return &seating{joined: joined} }}
+	return methods.Routed(rooms.Kind{Name: "table", MaxMembers: seats, New: func() rooms.Handler { return &seating{joined: joined} }})
 }
 
 func TestFuzzTakesTheLastSeat(t *testing.T) {
@@ -56,7 +57,7 @@ func TestFuzzFillsARoomBehindATransfer(t *testing.T) {
 		r.SetLabels(map[string]string{"players": strings.Join(names, ",")})
 		return nil
 	})
-	profile := rooms.Kind{Name: "profile", PerUser: true, New: func() rooms.Handler { return new(usher) }}
+	profile := methods.Routed(rooms.Kind{Name: "profile", PerUser: true, New: func() rooms.Handler { return new(usher) }})
 	g := roomtest.Game{Kinds: []rooms.Kind{profile, table}, Join: []string{"profile"}, Words: []string{"sit"}}
 	wantFinding(t, fuzzAfter(t, "", g), "labels were cut")
 	wantFinding(t, record(t, func(t roomtest.T) { roomtest.Fuzz(t, g) }), ".txt fails")
@@ -110,7 +111,7 @@ func (g *archery) Tick(r rooms.Room, _ time.Duration) {
 
 func TestFuzzOnALargeMap(t *testing.T) {
 	game := func(careless bool) roomtest.Game {
-		return roomtest.Game{Kinds: []rooms.Kind{{
+		return roomtest.Game{Kinds: []rooms.Kind{methods.Routed(rooms.Kind{
 			Name: "archery", MaxMembers: 30, TickRate: 20,
 			Routes: []rooms.Route{rooms.OnInput((*archery).volley), rooms.OnInput((*archery).unbar)},
 			New: func() rooms.Handler {
@@ -118,7 +119,7 @@ func TestFuzzOnALargeMap(t *testing.T) {
 				g.state.Map = strings.Repeat("#", 100_000)
 				return g
 			},
-		}}}
+		})}}
 	}
 	wantFinding(t, fuzzAfter(t, "", game(true)), "the archer has left")
 	got := fuzzAfter(t, "", game(false))

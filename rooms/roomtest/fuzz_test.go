@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
 )
@@ -122,7 +123,7 @@ func (g *auction) bid(_ rooms.Room, m rooms.Member, b Bid) (any, error) {
 func marketWith(t *testing.T, bug string) roomtest.Game {
 	release := make(chan struct{})
 	t.Cleanup(func() { close(release) })
-	k := rooms.Kind{
+	k := methods.Routed(rooms.Kind{
 		Name: "market", Durability: rooms.Journal(),
 		Routes: []rooms.Route{rooms.OnInput((*auction).sell), rooms.OnRequest((*auction).bid), rooms.OnRequest((*auction).watch)},
 		New: func() rooms.Handler {
@@ -131,7 +132,7 @@ func marketWith(t *testing.T, bug string) roomtest.Game {
 			return g
 		},
 		Tasks: map[string]rooms.TaskFunc{"webhook": func(context.Context, rooms.Task) ([]byte, error) { panic("a real service was called") }},
-	}
+	})
 	resumes := func(w *roomtest.World) error {
 		if slices.ContainsFunc(w.Rooms("market"), func(rt *roomtest.Room) bool { return rt.Handler().(*auction).state.Paused }) {
 			return errors.New("the market is paused")
@@ -275,6 +276,6 @@ func (s *turnstile) Join(r rooms.Room, m rooms.Member, _ []byte) error {
 
 func TestFuzzStepsTakeTime(t *testing.T) {
 	t.Chdir(t.TempDir()) // for a failing script
-	kind := rooms.Kind{Name: "turnstile", New: func() rooms.Handler { return new(turnstile) }, Durability: rooms.Journal()}
+	kind := methods.Routed(rooms.Kind{Name: "turnstile", New: func() rooms.Handler { return new(turnstile) }, Durability: rooms.Journal()})
 	roomtest.Fuzz(t, roomtest.Game{Kinds: []rooms.Kind{kind}})
 }

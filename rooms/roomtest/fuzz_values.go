@@ -28,17 +28,6 @@ func (*explorer) newValue(t reflect.Type) fresh { return fresh{Value: reflect.Ne
 
 func (f fresh) withType() fresh { return fresh{f.Value, true} }
 
-// copyOf returns a shallow copy of an entry of Kind.Inputs.
-func copyOf(example any) fresh {
-	v := reflect.Indirect(reflect.ValueOf(example))
-	if !v.IsValid() {
-		return fresh{Value: reflect.New(reflect.TypeFor[any]()).Elem()}
-	}
-	c := reflect.New(v.Type()).Elem()
-	c.Set(v)
-	return fresh{Value: c}
-}
-
 // invent fills a value, and makes it the data of s. rt, which may be nil, is its room. If long is set, most texts are.
 func (x *explorer) invent(s *step, v fresh, rt *Room, long bool) {
 	f := filler{rng: x.rng, known: x.knownIn(rt), words: [][]string{x.users}, oddEvery: x.oddEvery, long: long}
@@ -271,14 +260,15 @@ func (r *run) adapt(s step) step {
 	if !r.adapts || p == nil || !s.value.IsValid() || s.value.Kind() != reflect.Struct {
 		return s
 	}
-	known, v := r.knownIn(p.rt), copyOf(s.value.Interface())
+	known, v := r.knownIn(p.rt), reflect.New(s.value.Type()).Elem()
+	v.Set(s.value)
 	for _, field := range v.Fields() {
 		ids := known[field.Type()]
 		if field.CanSet() && field.Type().PkgPath() != "" && len(ids) > 0 && !slices.ContainsFunc(ids, field.Equal) {
 			field.Set(ids[len(ids)-1])
 		}
 	}
-	s.value = v.Value
+	s.value = v
 	s.encode()
 	return s
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
 )
@@ -25,7 +26,7 @@ func (d *doorman) Join(r rooms.Room, joiner rooms.Member, _ []byte) error {
 }
 
 func TestGuestsAndAddressesAreReplayed(t *testing.T) {
-	rt := roomtest.New(t, rooms.Kind{Name: "club", Durability: rooms.Journal(), New: func() rooms.Handler { return &doorman{} }})
+	rt := roomtest.New(t, methods.Routed(rooms.Kind{Name: "club", Durability: rooms.Journal(), New: func() rooms.Handler { return &doorman{} }}))
 	seen := func() []string { return rt.Handler().(*doorman).Seen }
 	join := func(id roomtest.Identity) *roomtest.Player {
 		p, err := rt.TryJoinAs(id, nil)

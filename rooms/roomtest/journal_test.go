@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
 )
@@ -36,8 +37,8 @@ func (k *market) Input(r rooms.Room, m rooms.Member, data []byte) {
 }
 
 func marketKind(stray func() string) rooms.Kind {
-	return rooms.Kind{Name: "market", TickRate: 4, Durability: rooms.Journal(),
-		New: func() rooms.Handler { return &market{stray: stray} }}
+	return methods.Routed(rooms.Kind{Name: "market", TickRate: 4, Durability: rooms.Journal(),
+		New: func() rooms.Handler { return &market{stray: stray} }})
 }
 
 func TestNobodyNoticesTheCrashOfAJournaledRoom(t *testing.T) {
@@ -122,10 +123,10 @@ func TestUrgentCheckpointLosesNoFunctionOfDurable(t *testing.T) {
 		"first alarm":               func(r rooms.Room) { _ = rooms.SetAlarm(r, "restock", r.Now().Add(time.Hour)) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			rt := roomtest.New(t, rooms.Kind{
+			rt := roomtest.New(t, methods.Routed(rooms.Kind{
 				Name: "till", Durability: rooms.Journal(), New: func() rooms.Handler { return &till{also: also} },
 				Tasks: map[string]rooms.TaskFunc{"post": func(context.Context, rooms.Task) ([]byte, error) { return nil, nil }},
-			})
+			}))
 			ann := rt.Join("ann", nil)
 			rt.Crash()
 			ann.Input("buy")

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
 )
@@ -38,9 +39,9 @@ func (g *rewinder) Request(r rooms.Room, m rooms.Member, _ []byte) ([]byte, erro
 
 func TestViewTimeIsLimitedAndSurvivesCrashes(t *testing.T) {
 	for _, d := range []rooms.Durability{rooms.Checkpoint(time.Hour), rooms.Journal()} {
-		rt := roomtest.New(t, rooms.Kind{
+		rt := roomtest.New(t, methods.Routed(rooms.Kind{
 			Name: "k", New: func() rooms.Handler { return new(rewinder) }, Durability: d, MaxRewind: 400 * time.Millisecond,
-		})
+		}))
 		ann := rt.Join("ann", nil)
 		ann.SetRTT(100 * time.Millisecond)
 		rt.Advance(2 * time.Second)

@@ -11,23 +11,22 @@ import (
 // Led describes the transfer of a player to another room.
 type Led struct {
 	Room     string            // KIND/NAME
-	Data     []byte            // the data for the target's Join
+	Data     []byte            // the join data
 	Labels   map[string]string // Labels and Settings apply if the target is created
 	Settings []byte
 }
 
-// Led returns the target of the player's transfer by [rooms.Lead] or
-// [rooms.Transfer], which ends its membership.
-// led is false if the player was not transferred. In a
+// Led returns the target of the player's transfer by [rooms.Transfer], which ends
+// its membership. led is false if the player was not transferred. In a
 // [World], the player follows instead; see [Player.Room].
 func (p *Player) Led() (to Led, led bool) {
 	to, led = p.rt.led[p.id]
 	return to, led
 }
 
-// Arrive adds a player as if the room from (KIND/NAME) had transferred it with
-// [rooms.Lead]. data is passed to the handler's Join, encoded as for
-// [Room.Join]. The test fails if the room rejects the player.
+// Arrive adds a player as if the room from (KIND/NAME) had transferred it.
+// data is its join data, encoded as for [Room.Join].
+// The test fails if the room rejects the player.
 func (rt *Room) Arrive(user, from string, data any) *Player {
 	rt.t.Helper()
 	p := rt.newPlayer(user, nil, nil)
@@ -52,12 +51,6 @@ func (rt *Room) completeTransfers() bool {
 	for _, o := range due {
 		result := actor.SeatResult{Request: o, Response: transfer.SeatResponse{Incarnation: 1, Epoch: 1}}
 		for _, m := range o.Members {
-			if rt.led == nil {
-				rt.led = map[wire.MemberID]Led{}
-			}
-			if !o.Joined { // see playTarget
-				rt.led[m.ID] = Led{Room: string(o.Room), Data: m.Data, Labels: o.Labels, Settings: o.Settings}
-			}
 			result.Response.Come = append(result.Response.Come, m.ID)
 		}
 		rt.actor.Finish(rt.w.now, result)

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
 )
@@ -25,8 +26,8 @@ func (l *lobby) Join(r rooms.Room, m rooms.Member, data []byte) error {
 	for m := range r.Members {
 		all = append(all, m)
 	}
-	_, err := rooms.Lead(r, rooms.To{Kind: "match", Name: "x", Data: func(m rooms.Member) []byte { return []byte(m.User()) },
-		Settings: []byte("reef")}, all...)
+	err := rooms.Transfer(r, rooms.To{Kind: "match", Name: "x", Join: func(m rooms.Member) any { return []byte(m.User()) },
+		Configure: []byte("reef")}, all...)
 	return err
 }
 
@@ -35,7 +36,7 @@ func (l *lobby) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
 
 func TestPlayersAreLedOn(t *testing.T) {
 	for _, durability := range []rooms.Durability{rooms.None(), rooms.Checkpoint(time.Second), rooms.Journal()} {
-		rt := roomtest.New(t, rooms.Kind{Name: "lobby", New: func() rooms.Handler { return &lobby{} }, Durability: durability})
+		rt := roomtest.New(t, methods.Routed(rooms.Kind{Name: "lobby", New: func() rooms.Handler { return &lobby{} }, Durability: durability}))
 		ann, bob := rt.Join("ann", nil), rt.Join("bob", nil)
 		if durability != rooms.None() {
 			rt.Crash()

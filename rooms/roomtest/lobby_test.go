@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
 	"github.com/limpet-games/limpet/wire"
@@ -47,7 +48,7 @@ func (d *den) Join(_ rooms.Room, m rooms.Member, _ []byte) error {
 func (d *den) decamp(r rooms.Room, _ rooms.Member, in Decamp) (err error) {
 	to, all := rooms.To{Kind: "den", Name: in.To, Spectators: true}, slices.Collect(r.Members)
 	if in.Lead {
-		_, err = rooms.Lead(r, to, all...)
+		err = rooms.Transfer(r, to, all...)
 	} else {
 		err = rooms.Transfer(r, to, all...)
 	}
@@ -58,10 +59,10 @@ func (d *den) decamp(r rooms.Room, _ rooms.Member, in Decamp) (err error) {
 }
 
 func denKind() rooms.Kind {
-	return rooms.Kind{
+	return methods.Routed(rooms.Kind{
 		Name: "den", New: func() rooms.Handler { return &den{} }, MaxMembers: 8, MaxSpectators: 5, CreatedBy: rooms.Clients,
 		Routes: []rooms.Route{rooms.OnCreate((*den).create), rooms.OnInput((*den).decamp)},
-	}
+	})
 }
 
 func foundDen(t *testing.T, w *roomtest.World, room string, s denSettings) *roomtest.Player {
@@ -103,7 +104,7 @@ func TestCreateAsIsChecked(t *testing.T) {
 	k, trusting := denKind(), denKind()
 	k.CreatedBy = rooms.Backend
 	trusting.Name, trusting.Routes = "trusting", []rooms.Route{rooms.OnConfigure((*den).create)}
-	w := roomtest.NewWorld(t, k, trusting)
+	w := roomtest.NewWorld(t, k, methods.Routed(trusting))
 	for _, c := range []struct {
 		room     string
 		settings any
@@ -160,12 +161,12 @@ func TestSpectatorsFollow(t *testing.T) {
 
 func TestFollowingSpectatorsAreAdmittedAndMayReturn(t *testing.T) {
 	k := denKind()
-	k.Admit = func(_ context.Context, a rooms.Applicant) ([]byte, error) {
+	k = methods.Admitting(k, func(_ context.Context, a rooms.Applicant) ([]byte, error) {
 		if a.User == "spy" && a.Room == "den/next" {
 			return nil, rooms.Refuse("not public")
 		}
 		return nil, nil
-	}
+	})
 	w := roomtest.NewWorld(t, k)
 	ann := w.Join("den/first", "ann", nil)
 	first := ann.Room()

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
 )
@@ -102,7 +103,7 @@ func (c *clerk) Reply(_ rooms.Room, sent rooms.Message, reply []byte, err error)
 }
 
 func clerkKind(name string, d rooms.Durability) rooms.Kind {
-	return rooms.Kind{Name: name, New: func() rooms.Handler { return new(clerk) }, Durability: d, CreatedBy: rooms.Clients | rooms.Rooms}
+	return methods.Routed(rooms.Kind{Name: name, New: func() rooms.Handler { return new(clerk) }, Durability: d, CreatedBy: rooms.Clients | rooms.Rooms})
 }
 
 // forClerks runs a test in a world of each durability that survives a crash.
@@ -111,7 +112,7 @@ func forClerks(t *testing.T, test func(*testing.T, *roomtest.World)) {
 		t.Run(name, func(t *testing.T) {
 			backend := clerkKind("backend", d)
 			backend.CreatedBy = rooms.Backend
-			deaf := rooms.Kind{Name: "deaf", New: func() rooms.Handler { return new(rooms.Base) }, CreatedBy: rooms.Rooms}
+			deaf := methods.Routed(rooms.Kind{Name: "deaf", New: func() rooms.Handler { return new(rooms.Base) }, CreatedBy: rooms.Rooms})
 			test(t, roomtest.NewWorld(t, clerkKind("k", d), clerkKind("volatile", rooms.None()), backend, deaf))
 		})
 	}

@@ -47,8 +47,8 @@ type Player struct {
 	err    *wire.Error // of the last attach
 }
 
-// Join adds a player with the given user name. data is passed to the handler's
-// Join: a []byte or string as is, nil as no data, and any other value as JSON.
+// Join adds a player with the given user name. data is its join data:
+// a []byte or string as is, nil as no data, and any other value as JSON.
 // The test fails if the room rejects the player.
 func (rt *Room) Join(user string, data any) *Player {
 	rt.t.Helper()

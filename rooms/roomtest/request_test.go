@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"testing"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
 )
@@ -32,7 +33,7 @@ func (s *shop) Request(r rooms.Room, m rooms.Member, data []byte) ([]byte, error
 
 func TestRequest(t *testing.T) {
 	for _, d := range []rooms.Durability{{}, rooms.Journal()} {
-		rt := roomtest.New(t, rooms.Kind{Name: "shop", New: func() rooms.Handler { return &shop{} }, Durability: d})
+		rt := roomtest.New(t, methods.Routed(rooms.Kind{Name: "shop", New: func() rooms.Handler { return &shop{} }, Durability: d}))
 		ann := rt.Join("ann", nil)
 		ann.Input("deliver")
 		ann.Input("deliver")

@@ -5,7 +5,7 @@
 //	func TestScore(t *testing.T) {
 //		rt := roomtest.New(t, mygame.Kind())
 //		ann := rt.Join("ann", nil)
-//		ann.Input(`{"shoot":1}`)
+//		ann.Input(mygame.Shoot{Target: 1})
 //		rt.Advance(time.Second)
 //		if m := ann.Next(); m.String() != `{"hit":true}` { ... }
 //		var arena mygame.Arena
@@ -22,7 +22,7 @@
 // Replace the task functions that call external services with fakes. Failed
 // tasks are retried as the clock advances.
 //
-// Kind.Admit runs there too, before the join returns. Its lookups reach the other rooms
+// The admit function runs there too, before the join returns. Its lookups reach the other rooms
 // of a [World]; for a room from New, they fail with [rooms.ErrNoRoom].
 //
 // [New] runs one room, and [NewWorld] several that work together. [Load] and [LoadWorld]

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
 )
@@ -201,7 +202,7 @@ func wantReport(t *testing.T, want string, run func(t roomtest.T)) {
 }
 
 func TestKitReportsFaultyKinds(t *testing.T) {
-	kind := func(h func() rooms.Handler) rooms.Kind { return rooms.Kind{Name: "faulty", New: h} }
+	kind := func(h func() rooms.Handler) rooms.Kind { return methods.Routed(rooms.Kind{Name: "faulty", New: h}) }
 	for _, tc := range []struct {
 		name, want string
 		run        func(t roomtest.T)
@@ -233,7 +234,7 @@ func TestKitReportsFaultyKinds(t *testing.T) {
 			roomtest.New(t, kind(func() rooms.Handler { return timeless{} })).Join("ann", nil).Input("")
 		}},
 		{"grace without its unit", "Grace is 30ns, want 1ms or more", func(t roomtest.T) {
-			roomtest.New(t, rooms.Kind{Name: "faulty", New: func() rooms.Handler { return timeless{} }, Grace: 30})
+			roomtest.New(t, methods.Routed(rooms.Kind{Name: "faulty", New: func() rooms.Handler { return timeless{} }, Grace: 30}))
 		}},
 		{"no message", `no message for "ann"`, func(t roomtest.T) {
 			p := roomtest.New(t, tallyKind()).Join("ann", nil)

@@ -137,13 +137,10 @@ func TestTypedJoinsSettingsAndCommands(t *testing.T) {
 }
 
 func TestOnlyOneFunctionHandlesJoins(t *testing.T) {
-	twice, both := innKind(), innKind()
-	twice.Routes = append(twice.Routes, rooms.OnJoin(func(*inn, rooms.Room, rooms.Member, []byte) error { return nil }))
-	both.Admit = func(context.Context, rooms.Applicant) ([]byte, error) { return nil, nil }
-	for want, k := range map[string]rooms.Kind{"more than one function": twice, "both Admit and": both} {
-		if _, err := k.Checked(); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("got %v, want %q", err, want)
-		}
+	k := innKind()
+	k.Routes = append(k.Routes, rooms.OnJoin(func(*inn, rooms.Room, rooms.Member, []byte) error { return nil }))
+	if _, err := k.Checked(); err == nil || !strings.Contains(err.Error(), "more than one function") {
+		t.Errorf("got %v", err)
 	}
 }
 

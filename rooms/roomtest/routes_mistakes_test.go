@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
 )
@@ -46,7 +47,7 @@ func (s *inputStand) Input(_ rooms.Room, _ rooms.Member, data []byte) { s.Raw +=
 func TestOwnInputGetsRequestTypes(t *testing.T) {
 	kind := standWith(rooms.OnRequest((*inputStand).buy))
 	kind.New = func() rooms.Handler { return &inputStand{} }
-	rt := roomtest.New(t, kind)
+	rt := roomtest.New(t, methods.Routed(kind))
 	ann := rt.Join("ann", nil)
 	ann.Input(`{"type":"Buy"}`)
 	if got := rt.Handler().(*inputStand).Raw; got != `{"type":"Buy"}` || ann.Failed() != nil {
@@ -99,4 +100,60 @@ func TestLoneRoomOfAnotherUserNamesNewWith(t *testing.T) {
 	_, err := roomtest.New(t, accountKind()).TryJoin("ann", nil)
 	wantError(t, "a join", err, `unauthorized: the room belongs to another user: start this user's room with roomtest.NewWith(t, kind, "ann", nil)`)
 	roomtest.NewWith(t, accountKind(), "ann", nil).Join("ann", nil)
+}
+
+// Each of these handlers has a method that rooms once called by its name.
+type (
+	withJoin      struct{ rooms.Base }
+	withInput     struct{ rooms.Base }
+	withRequest   struct{ rooms.Base }
+	withReceive   struct{ rooms.Base }
+	withReply     struct{ rooms.Base }
+	withCommand   struct{ rooms.Base }
+	withConfigure struct{ rooms.Base }
+	embedsJoin    struct{ withJoin }
+	withTypedJoin struct{ rooms.Base }
+)
+
+func (withJoin) Join(rooms.Room, rooms.Member, []byte) error                 { return rooms.Refuse("wrong password") }
+func (withInput) Input(rooms.Room, rooms.Member, []byte)                     {}
+func (withRequest) Request(rooms.Room, rooms.Member, []byte) ([]byte, error) { return nil, nil }
+func (withReceive) Receive(rooms.Room, rooms.Message) ([]byte, error)        { return nil, nil }
+func (withReply) Reply(rooms.Room, rooms.Message, []byte, error)             {}
+func (withCommand) Command(rooms.Room, []byte) ([]byte, error)               { return nil, nil }
+func (withConfigure) Configure(rooms.Room, []byte) error                     { return nil }
+func (withTypedJoin) Join(rooms.Room, rooms.Member, Buy) error               { return nil }
+
+func TestMethodThatIsNoRouteIsRefused(t *testing.T) {
+	admitsAll := rooms.OnJoin(func(rooms.Handler, rooms.Room, rooms.Member, struct{}) error { return nil })
+	for name, c := range map[string]struct {
+		handler rooms.Handler
+		routes  []rooms.Route
+		want    string // in the refusal; "" if there is none
+	}{
+		"Join":                {withJoin{}, nil, "add rooms.OnJoin((withJoin).Join) to the kind's Routes"},
+		"Input":               {&withInput{}, nil, "let it return an error, and add rooms.OnInput((*withInput).Input)"},
+		"Request":             {withRequest{}, nil, "rooms.OnRequest("},
+		"Receive":             {withReceive{}, nil, "rooms.OnMessage("},
+		"Reply":               {withReply{}, nil, "rooms.OnReply("},
+		"Command":             {withCommand{}, nil, "rooms.OnCommand("},
+		"Configure":           {withConfigure{}, nil, "rooms.OnConfigure("},
+		"embedded":            {embedsJoin{}, nil, "rooms.OnJoin("},
+		"wrapped":             {&struct{ rooms.Handler }{struct{ rooms.Handler }{&withJoin{}}}, nil, "method Join"},
+		"beside a route":      {withJoin{}, []rooms.Route{admitsAll}, "rooms.OnJoin("},
+		"beside raw inputs":   {withJoin{}, []rooms.Route{onInput[[]byte]()}, "rooms.OnJoin("},
+		"only for spectators": {withJoin{}, []rooms.Route{rooms.OnSpectate(withJoin.Join)}, "rooms.OnJoin("},
+
+		"a route":               {withJoin{}, []rooms.Route{rooms.OnJoin(withJoin.Join)}, ""},
+		"behind a route":        {withInput{}, []rooms.Route{onInput[[]byte]()}, ""},
+		"a route for inputs":    {&withJoin{}, []rooms.Route{rooms.OnInput((*withJoin).Join)}, ""},
+		"a route for creations": {withConfigure{}, []rooms.Route{rooms.OnCreate(withConfigure.Configure)}, ""},
+		"a typed route":         {withTypedJoin{}, []rooms.Route{rooms.OnInput(withTypedJoin.Join)}, ""},
+	} {
+		k := rooms.Kind{Name: "k", New: func() rooms.Handler { return c.handler }, Routes: c.routes, OptionalSettings: true}
+		got := record(t, func(t roomtest.T) { roomtest.New(t, k) }).failure
+		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
 }

@@ -3,6 +3,7 @@ package roomtest_test
 import (
 	"testing"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
 )
@@ -32,7 +33,7 @@ func TestOneMemberASeat(t *testing.T) {
 	red := map[string]any{"limpet": map[string]any{"seat": "red"}}
 	blue := map[string]any{"limpet": map[string]any{"seat": "blue"}}
 	handler := &chairs{}
-	rt := roomtest.New(t, rooms.Kind{Name: "chairs", New: func() rooms.Handler { handler = &chairs{}; return handler }})
+	rt := roomtest.New(t, methods.Routed(rooms.Kind{Name: "chairs", New: func() rooms.Handler { handler = &chairs{}; return handler }}))
 	join := func(user string, claims any) (*roomtest.Player, error) { return rt.TryJoinWith(user, nil, claims) }
 	ann, err := join("ann", red)
 	if err != nil {

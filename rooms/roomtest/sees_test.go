@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
 )
@@ -27,12 +28,12 @@ type cardTable struct {
 }
 
 func cardKind(look func(*cards)) rooms.Kind {
-	return rooms.Kind{Name: "cards", New: func() rooms.Handler {
+	return methods.Routed(rooms.Kind{Name: "cards", New: func() rooms.Handler {
 		g := &cards{look: look}
 		g.state.Table.Hand = rooms.Own[[]string]{}
 		g.state.Deck = []string{"2s", "7h", "Qc", "3d", "Ks", "9c"}
 		return g
-	}, Grace: 10 * time.Second}
+	}, Grace: 10 * time.Second})
 }
 
 func (g *cards) State() any { return &g.state }
@@ -145,7 +146,7 @@ type show struct {
 }
 
 func showKind(view func() any, look func(rooms.Room)) rooms.Kind {
-	return rooms.Kind{Name: "show", New: func() rooms.Handler { return &show{view: view(), look: look} }}
+	return methods.Routed(rooms.Kind{Name: "show", New: func() rooms.Handler { return &show{view: view(), look: look} }})
 }
 
 func (s *show) Start(r rooms.Room, _ rooms.Start)            { s.room = r }
@@ -178,11 +179,11 @@ func (l *lounge) Leave(_ rooms.Room, m rooms.Member, _ rooms.Reason) { delete(l.
 
 func TestPlayersSeeWhoIsConnected(t *testing.T) {
 	for _, d := range []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()} {
-		rt := roomtest.New(t, rooms.Kind{Name: "lounge", Durability: d, Grace: 10 * time.Second, New: func() rooms.Handler {
+		rt := roomtest.New(t, methods.Routed(rooms.Kind{Name: "lounge", Durability: d, Grace: 10 * time.Second, New: func() rooms.Handler {
 			l := &lounge{}
 			l.state.Seats = map[rooms.MemberID]*chair{}
 			return l
-		}})
+		}}))
 		ann, bob := rt.Join("ann", nil), rt.Join("bob", nil)
 		want := func(when, want string) {
 			t.Helper()

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
 )
@@ -45,11 +46,11 @@ func (g *cupFinal) Input(r rooms.Room, m rooms.Member, data []byte) {
 }
 
 func finalKind(d rooms.Durability, delay time.Duration) rooms.Kind {
-	return rooms.Kind{
+	return methods.Routed(rooms.Kind{
 		Name: "final", New: func() rooms.Handler { return new(cupFinal) }, Durability: d, MaxMembers: 1,
 		MaxSpectators: 2, SpectatorDelay: delay, SpectatorReach: math.Inf(1),
 		Routes: []rooms.Route{rooms.OnSpectate(func(*cupFinal, rooms.Room, rooms.Member, []byte) error { return nil })},
-	}
+	})
 }
 
 func wantWatched(t *testing.T, fan *roomtest.Player, goals int, messages string) {
@@ -136,12 +137,12 @@ func TestLateSpectatorGetsTheDelayedState(t *testing.T) {
 func TestSpectatorsAreRejected(t *testing.T) {
 	kind := finalKind(rooms.None(), 0)
 	kind.SpectatorReach = 0
-	kind.Admit = func(_ context.Context, a rooms.Applicant) ([]byte, error) {
+	kind = methods.Admitting(kind, func(_ context.Context, a rooms.Applicant) ([]byte, error) {
 		if a.Spectator && a.User == "ann" {
 			return nil, rooms.Refuse("no peeking")
 		}
 		return nil, nil
-	}
+	})
 	rt := roomtest.New(t, kind)
 	try := func(user, want string) {
 		t.Helper()

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
 )
@@ -13,7 +14,7 @@ import (
 type diary struct{ state struct{ Pages []string } }
 
 func diaryKind(d rooms.Durability) rooms.Kind {
-	return rooms.Kind{Name: "diary", TickRate: 10, Durability: d, New: func() rooms.Handler { return &diary{} }}
+	return methods.Routed(rooms.Kind{Name: "diary", TickRate: 10, Durability: d, New: func() rooms.Handler { return &diary{} }})
 }
 
 func (d *diary) State() any { return &d.state }

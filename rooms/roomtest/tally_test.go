@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 )
 
@@ -18,11 +19,11 @@ type tally struct {
 }
 
 func tallyKind() rooms.Kind {
-	return rooms.Kind{Name: "tally", New: func() rooms.Handler {
+	return methods.Routed(rooms.Kind{Name: "tally", New: func() rooms.Handler {
 		t := &tally{}
 		t.Book.Scores = map[rooms.MemberID]int{}
 		return t
-	}, MaxMembers: 3, Grace: 10 * time.Second, TickRate: 10}
+	}, MaxMembers: 3, Grace: 10 * time.Second, TickRate: 10})
 }
 
 func (t *tally) State() any { return &t.Book }

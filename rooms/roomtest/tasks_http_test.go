@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 )
 
@@ -51,12 +52,12 @@ func TestPost(t *testing.T) {
 		next[0](w)
 	}))
 	defer server.Close()
-	rt := New(t, rooms.Kind{
+	rt := New(t, methods.Routed(rooms.Kind{
 		Name: "poster", New: func() rooms.Handler { return new(poster) },
 		Tasks: map[string]rooms.TaskFunc{
 			"post": rooms.Post(server.URL+"/results?token=secret", http.Header{"authorization": {"Bearer x"}}),
 		},
-	})
+	}))
 	host := strings.TrimPrefix(server.URL, "http://")
 	ann := rt.Join("ann", nil)
 	for _, tc := range []struct {

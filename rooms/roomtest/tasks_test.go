@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 )
 
@@ -71,10 +72,10 @@ func TestTasksOutliveCrashes(t *testing.T) {
 	for name, d := range map[string]rooms.Durability{"checkpoint": rooms.Checkpoint(time.Second), "journal": rooms.Journal()} {
 		t.Run(name, func(t *testing.T) {
 			var s service
-			rt := New(t, rooms.Kind{
+			rt := New(t, methods.Routed(rooms.Kind{
 				Name: "shop", New: func() rooms.Handler { return new(shop) }, Durability: d,
 				Tasks: map[string]rooms.TaskFunc{"buy": s.buy},
-			})
+			}))
 			ann := rt.Join("ann", nil)
 			ann.Input("hat")
 			rt.Crash() // ahead of the checkpoint with the answer
@@ -110,9 +111,9 @@ func TestTasksOutliveCrashes(t *testing.T) {
 
 func TestTasksAreBounded(t *testing.T) {
 	s := service{away: true}
-	rt := New(t, rooms.Kind{
+	rt := New(t, methods.Routed(rooms.Kind{
 		Name: "shop", New: func() rooms.Handler { return new(shop) }, Tasks: map[string]rooms.TaskFunc{"buy": s.buy},
-	})
+	}))
 	ann := rt.Join("ann", nil)
 	for range 7 {
 		ann.Input(strings.Repeat("x", 10_000))

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
 )
@@ -35,12 +36,12 @@ func TestUnnamedPerUserTargetIsTheMembersOwnRoom(t *testing.T) {
 
 func TestResultNamesTheMemberThatAdmitRefuses(t *testing.T) {
 	jetty := portKind("jetty", rooms.Journal())
-	jetty.Admit = func(_ context.Context, a rooms.Applicant) ([]byte, error) {
+	jetty = methods.Admitting(jetty, func(_ context.Context, a rooms.Applicant) ([]byte, error) {
 		if a.User == "bob" {
 			return nil, rooms.Refuse("no papers")
 		}
 		return nil, nil
-	}
+	})
 	w := roomtest.NewWorld(t, portKind("port", rooms.Journal()), jetty)
 	ann, bob := w.Join("port/a", "ann", nil), w.Join("port/a", "bob", nil)
 	ann.Input("all jetty/b")

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
 )
@@ -39,10 +40,14 @@ func (p *port) Configure(r rooms.Room, settings []byte) error {
 }
 
 func (p *port) Join(r rooms.Room, m rooms.Member, data []byte) error {
+	return p.JoinAdmitted(r, m, data, nil)
+}
+
+func (p *port) JoinAdmitted(r rooms.Room, m rooms.Member, data, admitted []byte) error {
 	if from := rooms.LedFrom(m); from != "" {
 		p.note("join %s from %s", m.User(), from)
-		if papers := rooms.Admitted(m); papers != nil {
-			p.note("%.30s", papers)
+		if admitted != nil {
+			p.note("%.30s", admitted)
 		}
 		m.Send([]byte("welcome"))
 		if hook, ok := strings.CutPrefix(string(data), "at "+r.Name()+": "); ok {
@@ -83,7 +88,7 @@ func (p *port) run(r rooms.Room, m rooms.Member, commands string) (err error) {
 		verb, rest, _ := strings.Cut(command, " ")
 		target, settings, _ := strings.Cut(rest, " ")
 		kind, name, _ := strings.Cut(target, "/")
-		to := rooms.To{Kind: kind, Name: name, Settings: []byte(settings), Data: func(m rooms.Member) []byte { return []byte(p.Cargo[m.User()]) }}
+		to := rooms.To{Kind: kind, Name: name, Configure: []byte(settings), Join: func(m rooms.Member) any { return []byte(p.Cargo[m.User()]) }}
 		switch verb {
 		case "all":
 			err = rooms.Transfer(r, to, slices.Collect(r.Members)...)
@@ -96,7 +101,7 @@ func (p *port) run(r rooms.Room, m rooms.Member, commands string) (err error) {
 			to.Find, to.Labels = true, map[string]string{"sea": "north"}
 			err = rooms.Transfer(r, to, slices.Collect(r.Members)...)
 		case "lead":
-			_, err = rooms.Lead(r, to, slices.Collect(r.Members)...)
+			_, err = methods.Lead(r, to, slices.Collect(r.Members)...)
 		case "kick":
 			r.Kick(m, "overboard")
 		case "close":
@@ -139,10 +144,10 @@ func (p *port) TransferDone(r rooms.Room, t rooms.TransferResult) {
 const portGrace = 10 * time.Second
 
 func portKind(name string, d rooms.Durability) rooms.Kind {
-	return rooms.Kind{
+	return methods.Routed(rooms.Kind{
 		Name: name, Durability: d, MaxMembers: 3, Grace: portGrace, EmptyAfter: time.Hour, OptionalSettings: true,
 		New: func() rooms.Handler { return &port{Cargo: map[string]string{}} },
-	}
+	})
 }
 
 // harbor is a world in which ann and bob are in port/a.
@@ -545,7 +550,7 @@ func TestAdmitChecksTransferredPlayers(t *testing.T) {
 	forDurabilities(t, "admit", func(t *testing.T, d rooms.Durability) {
 		outages, customs := 0, portKind("customs", d)
 		customs.MaxMembers = 12
-		customs.Admit = func(_ context.Context, a rooms.Applicant) ([]byte, error) {
+		customs = methods.Admitting(customs, func(_ context.Context, a rooms.Applicant) ([]byte, error) {
 			switch {
 			case outages > 0:
 				outages--
@@ -554,7 +559,7 @@ func TestAdmitChecksTransferredPlayers(t *testing.T) {
 				return nil, rooms.Refuse("prohibited")
 			}
 			return fmt.Appendf(nil, "%-16384s", fmt.Sprintf("%s, %s, %s", a.User, a.From, a.Data)), nil
-		}
+		})
 		source := portKind("port", d)
 		source.MaxMembers = 12
 		w := roomtest.NewWorld(t, source, customs)

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
 )
@@ -76,21 +77,21 @@ func (*square) Input(r rooms.Room, _ rooms.Member, user []byte) {
 		all = append(all, m)
 	}
 	_, name, _ := strings.Cut(rooms.UserRoom("profile", string(user)), "/")
-	if _, err := rooms.Lead(r, rooms.To{Kind: "profile", Name: name}, all...); err != nil {
+	if _, err := methods.Lead(r, rooms.To{Kind: "profile", Name: name}, all...); err != nil {
 		panic(err)
 	}
 }
 
 func accountKind() rooms.Kind {
-	return rooms.Kind{Name: "profile", New: func() rooms.Handler { return &account{} }, PerUser: true, Durability: rooms.Journal(),
+	return methods.Routed(rooms.Kind{Name: "profile", New: func() rooms.Handler { return &account{} }, PerUser: true, Durability: rooms.Journal(),
 		Routes: []rooms.Route{
 			rooms.OnRequest((*account).whisper), rooms.OnMessage((*account).hear), rooms.OnReply((*account).whispered),
 			rooms.OnMessage((*account).entered),
-		}}
+		}})
 }
 
 func accountWorld(t *testing.T) *roomtest.World {
-	return roomtest.NewWorld(t, accountKind(), rooms.Kind{Name: "zone", New: func() rooms.Handler { return &square{} }})
+	return roomtest.NewWorld(t, accountKind(), methods.Routed(rooms.Kind{Name: "zone", New: func() rooms.Handler { return &square{} }}))
 }
 
 func wantError(t *testing.T, what string, err error, want string) {

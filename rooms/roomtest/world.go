@@ -37,7 +37,7 @@ type World struct {
 	inHandler      *atomic.Bool // see stall.running
 	exposesCrashes bool         // rooms do not wait for their players after a crash; for tests of Fuzz
 
-	lookups sync.Mutex // Kind.Admit may call Lookup from several goroutines
+	lookups sync.Mutex // the admit function may call Lookup from several goroutines
 
 	players int // number created so far
 	bots    []*bot

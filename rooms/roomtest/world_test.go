@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
 )
@@ -21,8 +22,8 @@ func (*hall) Join(r rooms.Room, m rooms.Member, _ []byte) error {
 		return nil
 	}
 	r.All().Send([]byte("found"))
-	to := rooms.To{Kind: "duel", Settings: []byte("reef"), Data: func(m rooms.Member) []byte { return []byte(m.User() + "'s sword") }}
-	_, err := rooms.Lead(r, to, slices.Collect(r.Members)...)
+	to := rooms.To{Kind: "duel", Configure: []byte("reef"), Join: func(m rooms.Member) any { return []byte(m.User() + "'s sword") }}
+	_, err := methods.Lead(r, to, slices.Collect(r.Members)...)
 	return err
 }
 
@@ -44,8 +45,8 @@ func (d *duel) Join(_ rooms.Room, _ rooms.Member, data []byte) error {
 
 func duelWorld(t *testing.T, d rooms.Durability) *roomtest.World {
 	return roomtest.NewWorld(t,
-		rooms.Kind{Name: "hall", New: func() rooms.Handler { return &hall{} }, Durability: d},
-		rooms.Kind{Name: "duel", New: func() rooms.Handler { return &duel{} }, Durability: d, CreatedBy: rooms.Backend})
+		methods.Routed(rooms.Kind{Name: "hall", New: func() rooms.Handler { return &hall{} }, Durability: d}),
+		methods.Routed(rooms.Kind{Name: "duel", New: func() rooms.Handler { return &duel{} }, Durability: d, CreatedBy: rooms.Backend}))
 }
 
 func wantDuel(t *testing.T, w *roomtest.World, ann, bob *roomtest.Player) {
@@ -109,7 +110,7 @@ func TestWorldUnloadsEmptyRooms(t *testing.T) {
 		durability rooms.Durability
 		inputs     int
 	}{{rooms.Journal(), 1}, {rooms.Checkpoint(time.Hour), 1}, {rooms.None(), 0}} {
-		w := roomtest.NewWorld(t, rooms.Kind{Name: "duel", New: func() rooms.Handler { return &duel{} }, Durability: c.durability, CreatedBy: rooms.Clients})
+		w := roomtest.NewWorld(t, methods.Routed(rooms.Kind{Name: "duel", New: func() rooms.Handler { return &duel{} }, Durability: c.durability, CreatedBy: rooms.Clients}))
 		ann := w.Join("duel/a", "ann", nil)
 		ann.Input("hit")
 		ann.Leave()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/client"
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -75,8 +76,8 @@ type club struct {
 
 func (c *club) State() any { return &c.state }
 
-func (c *club) Join(r rooms.Room, m rooms.Member, data []byte) error {
-	id, got := r.Kind()+"/"+r.Name(), string(rooms.Admitted(m))
+func (c *club) JoinAdmitted(r rooms.Room, m rooms.Member, data, admitted []byte) error {
+	id, got := r.Kind()+"/"+r.Name(), string(admitted)
 	if want := fmt.Sprintf("%s, %s, %s", cardOf(m.User(), id), data, rooms.LedFrom(m)); got != want || m.User() == bannedPatron {
 		c.w.s.failf(id, "Join of %s has the result %q, want %q", m.User(), got, want)
 	}
@@ -94,18 +95,18 @@ func (c *club) Request(_ rooms.Room, m rooms.Member, _ []byte) ([]byte, error) {
 }
 
 func (c *club) Input(r rooms.Room, m rooms.Member, data []byte) {
-	to := rooms.To{Kind: "club", Name: "a", Data: func(rooms.Member) []byte { return data }}
+	to := rooms.To{Kind: "club", Name: "a", Join: func(rooms.Member) any { return data }}
 	if r.Kind() == "club" {
 		to.Kind = "jclub"
 	}
-	if _, err := rooms.Lead(r, to, m); err != nil {
+	if _, err := methods.Lead(r, to, m); err != nil {
 		c.w.s.failf(m.User(), "%v", err)
 	}
 }
 
 func (w *admission) kinds(*process) []rooms.Kind {
-	k := rooms.Kind{Name: "club", Admit: admitPatron, Durability: rooms.Checkpoint(3 * time.Second), Grace: longGrace,
-		EmptyAfter: time.Second, MaxMembers: 1000}
+	k := methods.Admitting(rooms.Kind{Name: "club", Durability: rooms.Checkpoint(3 * time.Second), Grace: longGrace,
+		EmptyAfter: time.Second, MaxMembers: 1000}, admitPatron)
 	k.New = func() rooms.Handler {
 		c := &club{w: w}
 		c.state.Results = map[rooms.MemberID]string{}

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/host"
 )
@@ -166,7 +167,7 @@ func (d *dock[Crate]) run(r rooms.Room, e Errand) (Crate, error) {
 		}
 	case "lead":
 		for m := range r.Members {
-			_, err = rooms.Lead(r, to, m)
+			_, err = methods.Lead(r, to, m)
 		}
 	}
 	return crate, err

@@ -125,8 +125,8 @@ var kindOptions = []kindOption{
 // notOptions are the other fields of rooms.Kind. typeChanges varies those in the first line, and the rest only describe
 // the kind to clients.
 var notOptions = []string{
-	"New", "Routes", "Admit", "StateVersion", "OneWay",
-	"Name", "Tells", "Inputs", "Messages", "Requests", "Answers", "Constants",
+	"New", "Routes", "StateVersion", "OneWay",
+	"Name", "Tells", "Constants",
 }
 
 // steadyCrate is the crate of the kinds whose options change.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/internal/clientversion"
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -79,7 +80,7 @@ func (g *parlor) Input(r rooms.Room, _ rooms.Member, how []byte) {
 	}
 	var err error
 	if string(how) == "lead" {
-		_, err = rooms.Lead(r, to, all...)
+		_, err = methods.Lead(r, to, all...)
 	} else {
 		err = rooms.Transfer(r, to, all...)
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/limpet-games/limpet/internal/roomd"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
 	"github.com/limpet-games/limpet/internal/sys/version"
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/internal/testkit/simnet"
 	"github.com/limpet-games/limpet/rooms"
 	_ "github.com/limpet-games/limpet/rooms/host" // sets roomd.Embed
@@ -171,6 +172,9 @@ func (s *simulation) kindsOf(p *process) []rooms.Kind {
 	kinds := []rooms.Kind{racedKind}
 	for _, w := range s.workloads {
 		kinds = append(kinds, w.kinds(p)...)
+	}
+	for i, k := range kinds {
+		kinds[i] = methods.Routed(k)
 	}
 	return kinds
 }

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -38,14 +39,14 @@ func (w *parties) kinds(*process) []rooms.Kind {
 	k.New = func() rooms.Handler {
 		return &camp{w: w, Packs: map[rooms.MemberID]pack{}, Sent: map[rooms.MemberID]departure{}}
 	}
-	k.Admit = admitHiker
+	k = methods.Admitting(k, admitHiker)
 	journaled := k
 	k.Durability = rooms.Checkpoint(time.Second)
 	journaled.Name = "journaled-camp"
 	either := []rooms.Kind{k, journaled}
 	tent, field, city := either[w.s.Seed%2], either[w.s.Seed/2%2], either[w.s.Seed/4%2]
 	tent.Name, field.Name, city.Name = tentKind, "field", townKind
-	city.Admit = nil
+	city.Routes = nil // it admits everybody
 	field.MaxMembers, city.MaxMembers, city.CreatedBy = 2*partySize, 100, rooms.Clients
 	return []rooms.Kind{k, journaled, tent, field, city}
 }

@@ -70,6 +70,10 @@ func (c *camp) Configure(r rooms.Room, _ []byte) error {
 }
 
 func (c *camp) Join(r rooms.Room, m rooms.Member, data []byte) error {
+	return c.JoinAdmitted(r, m, data, nil)
+}
+
+func (c *camp) JoinAdmitted(r rooms.Room, m rooms.Member, data, admitted []byte) error {
 	c.w.visited.Store(roomID(r), true)
 	if rooms.LedFrom(m) == "" {
 		c.Packs[m.ID()] = pack{Party: string(data)}
@@ -79,8 +83,8 @@ func (c *camp) Join(r rooms.Room, m rooms.Member, data []byte) error {
 	if err := json.Unmarshal(data, &p); err != nil {
 		return err
 	}
-	if r.Kind() != townKind && (r.Labels()["configured"] == "" || string(rooms.Admitted(m)) != m.User() || p.Reject == "admit") {
-		c.failf(r, "has the labels %v, and got %q from Admit for %s with %+v", r.Labels(), rooms.Admitted(m), m.User(), p)
+	if r.Kind() != townKind && (r.Labels()["configured"] == "" || string(admitted) != m.User() || p.Reject == "admit") {
+		c.failf(r, "has the labels %v, and got %q from Admit for %s with %+v", r.Labels(), admitted, m.User(), p)
 	}
 	switch p.Reject {
 	case "":
@@ -125,8 +129,8 @@ func (c *camp) transfer(r rooms.Room, party string, o outing, count int) {
 		return
 	}
 	kind, name, _ := strings.Cut(o.To, "/")
-	to := rooms.To{Kind: kind, Name: name, Find: name == "", Labels: map[string]string{"season": "summer"}, Settings: []byte("set")}
-	to.Data = func(m rooms.Member) []byte {
+	to := rooms.To{Kind: kind, Name: name, Find: name == "", Labels: map[string]string{"season": "summer"}, Configure: []byte("set")}
+	to.Join = func(m rooms.Member) any {
 		p := c.Packs[m.ID()]
 		if p.Attempts, p.Trips, p.Failure = p.Attempts+count, p.Trips+count, ""; m == group[partySize-1] {
 			p.Reject, p.Onward = o.Reject, o.Onward

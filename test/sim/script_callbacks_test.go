@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/client"
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -99,7 +100,7 @@ func meddle(c cue) []error {
 	c.Kick(m, "meddled")
 	c.Close("meddled")
 	_, _ = rooms.SetAlarm(c.Room, "meddled", c.Now()), rooms.RunTask(c.Room, "meddled", nil) // these report nothing
-	_, err := rooms.Lead(c.Room, to, m)
+	_, err := methods.Lead(c.Room, to, m)
 	return []error{err, rooms.Transfer(c.Room, to, m), rooms.Send(c.Room, "pad/other", []byte("meddled")), rooms.Respond(c.Room, "1", nil, nil)}
 }
 
@@ -143,7 +144,7 @@ func invalidCalls(c cue) map[string]error {
 	r, ann, bob := c.Room, memberNamed(c, "ann"), memberNamed(c, "bob")
 	large := make([]byte, rooms.MaxMessageBytes+1)
 	lead := func(to rooms.To, who ...rooms.Member) error {
-		_, err := rooms.Lead(r, to, who...)
+		_, err := methods.Lead(r, to, who...)
 		return err
 	}
 	return map[string]error{
@@ -153,15 +154,13 @@ func invalidCalls(c cue) map[string]error {
 		"unknown response":        rooms.Respond(r, "zzz", nil, nil),
 		"unknown task":            rooms.RunTask(r, "unknown", nil),
 		"distant alarm":           rooms.SetAlarm(r, "late", r.Now().AddDate(300, 0, 0)),
-		"lead with Find":          lead(rooms.To{Kind: "pad", Find: true}, ann),
 		"lead of nobody":          lead(rooms.To{Kind: "pad"}, nil),
 		"transfer of nobody":      rooms.Transfer(r, rooms.To{Kind: "pad"}, ann, nil),
 		"Find with a name":        rooms.Transfer(r, rooms.To{Kind: "pad", Name: "x", Find: true}, ann),
 		"Existing without a name": rooms.Transfer(r, rooms.To{Kind: "pad", Existing: true}, ann),
-		"two sorts of settings":   rooms.Transfer(r, rooms.To{Kind: "pad", Configure: 1, Settings: []byte("1")}, ann),
 		"unencodable settings":    rooms.Transfer(r, rooms.To{Kind: "pad", Configure: func() {}}, ann),
 		"unencodable join data":   rooms.Transfer(r, rooms.To{Kind: "pad", Join: func(rooms.Member) any { return func() {} }}, ann),
-		"large join data":         rooms.Transfer(r, rooms.To{Kind: "pad", Data: func(rooms.Member) []byte { return large }}, ann),
+		"large join data":         rooms.Transfer(r, rooms.To{Kind: "pad", Join: func(rooms.Member) any { return large }}, ann),
 		"Find of a user's room":   rooms.Transfer(r, rooms.To{Kind: "own", Find: true}, ann),
 		"one room for two users":  rooms.Transfer(r, rooms.To{Kind: "own"}, ann, bob),
 	}
@@ -260,13 +259,13 @@ func TestScriptedDeferredRequestsAtTheirLimit(t *testing.T) {
 func TestScriptedLookupsThatFail(t *testing.T) {
 	runDurableScript(t, func(s *script, d rooms.Durability) {
 		guarded := puppetKind("guarded", d, nil)
-		guarded.Admit = func(ctx context.Context, a rooms.Applicant) ([]byte, error) {
+		guarded = methods.Admitting(guarded, func(ctx context.Context, a rooms.Applicant) ([]byte, error) {
 			to, msg, _ := strings.Cut(string(a.Data), " ")
 			if err := a.Lookup(ctx, to, []byte(msg), nil); err != nil {
 				return nil, rooms.Refuse(err.Error())
 			}
 			return nil, nil
-		}
+		})
 		s.serve(guarded, rooms.Kind{Name: "deaf", New: func() rooms.Handler { return &clock{} }}, puppetKind("pad", d, cues{
 			"defer": func(c cue) { rooms.Defer(c.Room) },
 			"panic": func(c cue) { c.notef("half done"); panic("on purpose") },
@@ -291,12 +290,12 @@ func TestScriptedLookupsThatFail(t *testing.T) {
 func TestScriptedLookupSeesNothingThatACrashUndoes(t *testing.T) {
 	runScript(t, 2, func(s *script) {
 		guarded := puppetKind("guarded", rooms.None(), nil)
-		guarded.Admit = func(ctx context.Context, a rooms.Applicant) ([]byte, error) {
+		guarded = methods.Admitting(guarded, func(ctx context.Context, a rooms.Applicant) ([]byte, error) {
 			if a.User == "ann" {
 				return nil, nil
 			}
 			return nil, a.Lookup(ctx, "pad/p", []byte("read"), nil)
-		}
+		})
 		var seen atomic.Bool
 		s.serve(guarded, puppetKind("pad", rooms.Journal(), cues{"read": func(c cue) { seen.Store(len(*c.notes) > 0) }}))
 		s.joinAs("ann", "guarded/g")

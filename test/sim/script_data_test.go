@@ -13,6 +13,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 )
 
@@ -207,10 +208,9 @@ func (s *script) startDepot(d rooms.Durability, release <-chan struct{}) *tab {
 	s.serve(rooms.Kind{
 		Name: "depot", Durability: d, Grace: longGrace, New: func() rooms.Handler { return &depot{release: release} },
 		Tasks: map[string]rooms.TaskFunc{"slow": func(ctx context.Context, _ rooms.Task) ([]byte, error) { return wait(ctx, 5*time.Second) }},
-	}, rooms.Kind{
+	}, methods.Admitting(rooms.Kind{
 		Name: "gate", New: func() rooms.Handler { return new(depot) },
-		Admit: func(ctx context.Context, _ rooms.Applicant) ([]byte, error) { return wait(ctx, time.Second) },
-	})
+	}, func(ctx context.Context, _ rooms.Applicant) ([]byte, error) { return wait(ctx, time.Second) }))
 	t, err := s.newPlayer("ann").open("depot/a", nil, nil, nil)
 	s.must(err)
 	s.command("depot/a", "1")

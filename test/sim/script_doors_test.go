@@ -74,7 +74,7 @@ func venueKind(name string, by rooms.Creator) rooms.Kind {
 	return rooms.Kind{
 		Name: name, New: func() rooms.Handler { return new(venue) }, CreatedBy: by, MaxSpectators: 5, EmptyAfter: time.Hour,
 		Routes: []rooms.Route{
-			rooms.OnCreate((*venue).configure), rooms.OnConfigure((*venue).configure), rooms.OnJoin((*venue).join), rooms.OnInput((*venue).usher),
+			rooms.OnJoin((*venue).join), rooms.OnCreate((*venue).configure), rooms.OnConfigure((*venue).configure), rooms.OnInput((*venue).usher),
 			rooms.OnCommand((*venue).post), rooms.OnCommand((*venue).outcome), rooms.OnReply((*venue).posted), rooms.OnMessage((*venue).tribute),
 		},
 	}
@@ -196,12 +196,12 @@ func TestScriptedDoors(t *testing.T) {
 		t.Run(door.name, func(t *testing.T) {
 			runScript(t, 1, func(s *script) {
 				k := venueKind("club", rooms.Clients|rooms.Rooms)
-				k.Admit = func(_ context.Context, a rooms.Applicant) ([]byte, error) {
+				k.Routes[0] = rooms.OnAdmit(func(_ context.Context, a rooms.Applicant) ([]byte, error) {
 					if a.Room == "club/guarded" && a.User != "ann" {
 						return nil, rooms.Refuse("not you")
 					}
 					return nil, nil
-				}
+				}, func(v *venue, r rooms.Room, m rooms.Member, data Knock, _ []byte) error { return v.join(r, m, data) })
 				s.serve(k, venueKind("lobby", rooms.Clients))
 				name := door.open(s)
 				for _, when := range []string{"at first", "after a crash"} {

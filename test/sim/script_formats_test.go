@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 )
 
@@ -56,7 +57,7 @@ func (h *mailroom[M]) Command(r rooms.Room, data []byte) (_ []byte, err error) {
 		case "transfer":
 			err = rooms.Transfer(r, to, m)
 		case "lead":
-			_, err = rooms.Lead(r, to, m)
+			_, err = methods.Lead(r, to, m)
 		}
 	}
 	return []byte(strings.Join(h.state.Log, "; ")), err

@@ -11,6 +11,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/limpet-games/limpet/client"
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -128,7 +129,7 @@ func TestScriptedJoinsThatEndAtOnceLeaveNoMember(t *testing.T) {
 			"shout":   func(c cue) { c.member.Send(make([]byte, wire.MaxPayload+1)) },
 			"members": func(c cue) { c.notef("%d members", c.Len()) },
 			"lead": func(c cue) {
-				_, err := rooms.Lead(c.Room, rooms.To{Kind: "door", Name: "next"}, c.member)
+				_, err := methods.Lead(c.Room, rooms.To{Kind: "door", Name: "next"}, c.member)
 				c.notef("led: %v", err)
 			},
 		}))

@@ -13,7 +13,7 @@ import (
 func transferTo(room, data string) func(cue) {
 	kind, name, _ := strings.Cut(room, "/")
 	return func(c cue) {
-		to := rooms.To{Kind: kind, Name: name, Data: func(rooms.Member) []byte { return []byte(data) }}
+		to := rooms.To{Kind: kind, Name: name, Join: func(rooms.Member) any { return []byte(data) }}
 		if err := rooms.Transfer(c.Room, to, c.member); err != nil {
 			c.notef("not started: %v", err)
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/client"
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -198,10 +199,10 @@ func TestScriptedSeatIsPlayableAfterAReclaim(t *testing.T) {
 
 func slowAdmission(k *rooms.Kind) {
 	k.MaxMembers = 1
-	k.Admit = func(ctx context.Context, _ rooms.Applicant) ([]byte, error) {
+	*k = methods.Admitting(*k, func(ctx context.Context, _ rooms.Applicant) ([]byte, error) {
 		sleep(ctx, time.Second)
 		return nil, nil
-	}
+	})
 }
 
 func TestScriptedSeatOfRacingAttempts(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -33,10 +34,9 @@ type lodger struct {
 }
 
 func (s *script) newLodger() *lodger {
-	s.serve(rooms.Kind{
+	s.serve(methods.Admitting(rooms.Kind{
 		Name: "inn", New: func() rooms.Handler { return &inn{} }, Grace: longGrace,
-		Admit: func(ctx context.Context, _ rooms.Applicant) ([]byte, error) { sleep(ctx, innDelay); return nil, nil },
-	})
+	}, func(ctx context.Context, _ rooms.Applicant) ([]byte, error) { sleep(ctx, innDelay); return nil, nil }))
 	p := s.newPlayer("ann")
 	tab, first := s.openWithToken(p, "inn/a")
 	time.Sleep(settleTime)

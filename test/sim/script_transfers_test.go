@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -22,8 +23,8 @@ func (h *hall) State() any { return &h.transferred }
 
 func (h *hall) Command(r rooms.Room, name []byte) ([]byte, error) {
 	if members := slices.Collect(r.Members); string(name) != "count" {
-		to := rooms.To{Kind: "hall", Name: string(name), Data: func(rooms.Member) []byte { return make([]byte, wire.MaxJoinData) }}
-		if _, err := rooms.Lead(r, to, members...); err != nil {
+		to := rooms.To{Kind: "hall", Name: string(name), Join: func(rooms.Member) any { return make([]byte, wire.MaxJoinData) }}
+		if _, err := methods.Lead(r, to, members...); err != nil {
 			return nil, err
 		}
 		h.transferred += len(members)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/client"
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -44,7 +45,7 @@ func (w *transfers) kinds(*process) []rooms.Kind {
 	match.Name = matchKind
 	porch := match
 	porch.Name, porch.Grace, porch.TickRate = porchKind, porchGrace, 0
-	porch.New = func() rooms.Handler { return porchRoom{k.New()} }
+	porch.New = func() rooms.Handler { return porchRoom{k.New().(methods.Handler)} }
 	return []rooms.Kind{k, journaled, match, porch}
 }
 

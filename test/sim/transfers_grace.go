@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/client"
-	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -18,7 +18,7 @@ const (
 )
 
 // porchRoom is a zone that keeps and shares no state.
-type porchRoom struct{ rooms.Handler }
+type porchRoom struct{ methods.Handler }
 
 func (porchRoom) State() any { return new(struct{}) }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 )
 
@@ -85,7 +86,7 @@ func (z *zone) Request(r rooms.Room, m rooms.Member, data []byte) ([]byte, error
 	}
 	next := mustJSON(bag{b.Trips + 1, b.Items + t.Item})
 	kind, name, _ := strings.Cut(t.To, "/")
-	_, err := rooms.Lead(r, rooms.To{Kind: kind, Name: name, Data: func(rooms.Member) []byte { return next }}, m)
+	_, err := methods.Lead(r, rooms.To{Kind: kind, Name: name, Join: func(rooms.Member) any { return next }}, m)
 	if r.Kind() == matchKind {
 		r.SetLabels(map[string]string{usedLabel: "yes"})
 		r.Close("over")

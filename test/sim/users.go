@@ -12,6 +12,7 @@ import (
 
 	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/internal/ops/guest"
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -75,7 +76,7 @@ type yard struct {
 func (y *yard) State() any { return &y.state }
 
 func (y *yard) Input(r rooms.Room, m rooms.Member, user []byte) {
-	if _, err := rooms.Lead(r, rooms.To{Kind: homeKind, Name: homeOf(string(user)).Name()}, m); err != nil {
+	if _, err := methods.Lead(r, rooms.To{Kind: homeKind, Name: homeOf(string(user)).Name()}, m); err != nil {
 		y.s.failf(yardKind, "%v", err)
 	}
 }

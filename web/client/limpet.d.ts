@@ -21,8 +21,6 @@ type RequestAsShared<K> = KindTypes<K> extends { requestsAsShared: infer R } ? R
 export type StepInput<K> = KindTypes<K> extends { inputs: infer I } ? I : any;
 /** A request (RPC) for a room of kind K. */
 export type Request<K> = KindTypes<K> extends { requests: infer R } ? R | Uint8Array | ArrayBuffer | ArrayBufferView : Data;
-/** The JSON response of a room of kind K to a request. */
-export type Answer<K> = KindTypes<K> extends { answers: infer A } ? A : any;
 /** The JSON responses to the typed requests of kind K, by the request's `type`. */
 export type Responses<K> = KindTypes<K> extends { responses: infer R } ? R : {};
 /** A JSON message from a room of kind K. */
@@ -351,7 +349,7 @@ export interface Room<K extends string = string> {
    * request.
    */
   request<T extends keyof Responses<K>>(data: { type: T } & Extract<Request<K> | RequestAsShared<K>, { type: T }>, options?: RequestOptions): Promise<Payload<Responses<K>[T]>>;
-  request(data: Request<K> | RequestAsShared<K>, options?: RequestOptions): Promise<Payload<Answer<K>>>;
+  request(data: Request<K> | RequestAsShared<K>, options?: RequestOptions): Promise<Payload<any>>;
   /** Ends the membership. Resolves when the room has confirmed it. */
   leave(): Promise<unknown>;
   /** Saves what a reload needs now. The client also saves it automatically. */

@@ -25,7 +25,7 @@ namespace LimpetKinds
 
         public override object ReadMessage(string kind, object json)
         {
-            if (kind == "2-chat" && Limpet.Json.Field(json, "Do") is "say") return new Say(json);
+            if (kind == "2-chat" && Limpet.Json.Field(json, "type") is "Say") return new Say(json);
             if (kind == "board" && Limpet.Json.Field(json, "type") is "Message") return new Message(json);
             return json;
         }
@@ -260,24 +260,6 @@ namespace LimpetKinds
         }
     }
 
-    public sealed partial class N2ChatData : Limpet.IJson
-    {
-        public bool Wave;
-        public N2ChatData() { }
-
-        public N2ChatData(object json)
-        {
-            Wave = Limpet.Json.ToBool(Limpet.Json.Field(json, "Wave"));
-        }
-
-        public object ToJson()
-        {
-            var json = new System.Collections.Generic.Dictionary<string, object>();
-            json["Wave"] = Wave;
-            return json;
-        }
-    }
-
     public sealed partial class Node : Limpet.StateObject
     {
         static readonly Limpet.Shape<string> shape0 = Limpet.Shape.Text;
@@ -350,20 +332,18 @@ namespace LimpetKinds
 
     public sealed partial class Say : Limpet.IJson
     {
-        public string Do = "say";
         public string Text = "";
         public Say() { }
 
         public Say(object json)
         {
-            Do = Limpet.Json.ToText(Limpet.Json.Field(json, "Do"));
             Text = Limpet.Json.ToText(Limpet.Json.Field(json, "Text"));
         }
 
         public object ToJson()
         {
             var json = new System.Collections.Generic.Dictionary<string, object>();
-            json["Do"] = Do;
+            json["type"] = "Say";
             json["Text"] = Text;
             return json;
         }

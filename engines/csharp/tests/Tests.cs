@@ -212,7 +212,7 @@ sealed class Tests
         Receive($"83 00000007 {1:x16}" + Text("{\"type\":\"Message\",\"Text\":\"hi\"}"), $"83 00000007 {2:x16}" + Text("[-0.25]"));
         Equal(log, new[] { "hi", "[-0.25]" });
         Equal(new object[] { Constants.Board.Size, Constants.Board.Round, Constants.Board.Steps[1], Constants.Board.Items.Oar.Item_ }, new object[] { 600, 60_000, 2.5, "wood" });
-        Equal(new Say().Do, "say");
+        Equal(new Say().Text, "");
         CultureInfo.CurrentCulture = CultureInfo.InvariantCulture;
         foreach (string bad in new[] { "", "{", "[1,]", "[1 2]", "{\"a\"}", "\"\\x\"", "1 1", new string('[', 999) }) Throws<FormatException>(() => Json.Parse(bad));
         foreach (object bad in new object[] { double.NaN, new { X = 1 } }) Throws<ArgumentException>(() => room.Send(bad));

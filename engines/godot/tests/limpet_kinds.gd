@@ -21,7 +21,7 @@ func new_state(kind: String) -> LimpetStruct:
 
 
 func read_message(kind: String, json: Variant) -> Variant:
-	if kind == "2-chat" and to_text(field(json, "Do")) == "say":
+	if kind == "2-chat" and to_text(field(json, "type")) == "Say":
 		return NetSay.from_json(json)
 	if kind == "board" and to_text(field(json, "type")) == "Message":
 		return NetMessage.from_json(json)
@@ -225,26 +225,6 @@ class NetMove:
 		return "%s" % [to_json()]
 
 
-class NetN2ChatData:
-	var wave: bool
-
-	func _init(p_wave: bool = false) -> void:
-		wave = p_wave
-
-	static func from_json(json: Variant) -> NetN2ChatData:
-		return NetN2ChatData.new(
-			LimpetTypes.to_bool(LimpetTypes.field(json, "Wave")),
-		)
-
-	func to_json() -> Dictionary:
-		var json := {}
-		json["Wave"] = wave
-		return json
-
-	func _to_string() -> String:
-		return "%s" % [to_json()]
-
-
 class NetNode extends LimpetStruct:
 	var id: String = ""
 	var count: int = 0
@@ -326,22 +306,19 @@ class NetPlayer extends LimpetStruct:
 
 
 class NetSay:
-	var do: String
 	var text: String
 
-	func _init(p_do: String = "say", p_text: String = "") -> void:
-		do = p_do
+	func _init(p_text: String = "") -> void:
 		text = p_text
 
 	static func from_json(json: Variant) -> NetSay:
 		return NetSay.new(
-			LimpetTypes.to_text(LimpetTypes.field(json, "Do")),
 			LimpetTypes.to_text(LimpetTypes.field(json, "Text")),
 		)
 
 	func to_json() -> Dictionary:
 		var json := {}
-		json["Do"] = do
+		json["type"] = "Say"
 		json["Text"] = text
 		return json
 

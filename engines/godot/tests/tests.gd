@@ -193,7 +193,7 @@ func test_generated_classes_encode_and_decode() -> void:
 	room.input_failed.connect(func(n: int, why: LimpetError) -> void: seen.append([n, why.code]))
 	room.send({to = Vector2.ONE})
 	equal(seen, ["oar", "hi", [-0.25], [0, LimpetError.Code.BAD_REQUEST]])
-	equal([LimpetKinds.CONSTANTS.board.round, LimpetKinds.CONSTANTS.board.steps[1], LimpetKinds.NetSay.new().do], [60_000, 2.5, "say"])
+	equal([LimpetKinds.CONSTANTS.board.round, LimpetKinds.CONSTANTS.board.steps[1], LimpetKinds.NetSay.new().text], [60_000, 2.5, ""])
 
 
 func test_smooth_interpolates_behind_the_room() -> void:

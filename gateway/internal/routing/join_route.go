@@ -74,7 +74,7 @@ func (r *route) abandonJoinLocked(s *session) bool {
 	if j == nil || j.session != s {
 		return false
 	}
-	// The room may be waiting for Kind.Admit. If the member has another session here, the message could be taken for that.
+	// The room may be waiting for the admit function. If the member has another session here, the message could be taken for that.
 	if !j.abandoned && r.members[s.member] == nil {
 		r.sendDetachLocked(s)
 	}

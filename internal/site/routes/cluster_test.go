@@ -25,6 +25,7 @@ import (
 	"github.com/limpet-games/limpet/internal/roomd"
 	"github.com/limpet-games/limpet/internal/site/routes"
 	"github.com/limpet-games/limpet/internal/testkit/memstore"
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/internal/testkit/simnet"
 	"github.com/limpet-games/limpet/rooms"
 )
@@ -128,7 +129,7 @@ func (c *cluster) startHost(serves handlers) *node {
 	}
 	return c.start(func(_ string, flags []string, n network) (*daemon.Embedded, error) {
 		return roomd.Embed(append(flags, "--shared-memory", ""), n, c.store, zerolog.Nop(), all,
-			rooms.Kind{Name: "counter", New: func() rooms.Handler { return &counter{} }, Durability: rooms.None()})
+			methods.Routed(rooms.Kind{Name: "counter", New: func() rooms.Handler { return &counter{} }, Durability: rooms.None()}))
 	})
 }
 

@@ -57,7 +57,6 @@ const (
 	Settings Role = "create"
 
 	message         Role = "message"
-	response        Role = "response"
 	requestResponse Role = "response to" // its TypeRef has the name of the request
 	commandResponse Role = "response to command"
 )
@@ -180,7 +179,6 @@ func (p *Program) jsonTypes(kind string, f flow) map[TypeRef]Type {
 		return all
 	}
 	add(message, k.Messages)
-	add(response, k.Answers)
 	for name, t := range k.Responses {
 		if t.Form != Unknown {
 			all[TypeRef{requestResponse, name}] = t

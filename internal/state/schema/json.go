@@ -9,46 +9,8 @@ import (
 	"time"
 )
 
-// JSON describes the JSON encoding of v's type. The non-empty string fields of
-// v are treated as constants.
-func (s *Structs) JSON(v any) (Type, error) {
-	value := reflect.ValueOf(v)
-	for value.Kind() == reflect.Pointer && !value.IsNil() {
-		value = value.Elem()
-	}
-	if !value.IsValid() {
-		return Type{}, fmt.Errorf("is nil, which has no type: list a value such as Move{}")
-	}
-	t := value.Type()
-	for t.Kind() == reflect.Pointer {
-		t = t.Elem()
-	}
-	described, err := s.json(t, t.String(), "")
-	if err != nil || described.Form != Object || value.Kind() != reflect.Struct {
-		return described, err
-	}
-	described.Texts = textsOf(value)
-	return described, nil
-}
-
 // JSONType describes the JSON encoding of type t.
 func (s *Structs) JSONType(t reflect.Type) (Type, error) { return s.json(t, t.String(), "") }
-
-// textsOf returns the non-empty string fields of a struct.
-func textsOf(v reflect.Value) map[string]string {
-	var texts map[string]string
-	for _, f := range jsonFields(v.Type()) {
-		x, err := v.FieldByIndexErr(f.index)
-		if err != nil || f.of.Kind() != reflect.String || f.of == numberType || f.quoted || marshals(f.of) || x.Len() == 0 {
-			continue
-		}
-		if texts == nil {
-			texts = map[string]string{}
-		}
-		texts[f.name] = x.String()
-	}
-	return texts
-}
 
 var (
 	timeType     = reflect.TypeFor[time.Time]()

@@ -74,7 +74,7 @@ func TestJSON(t *testing.T) {
 	}
 	var s Structs
 	for _, v := range []any{everything{Exact: "0"}, full, &full, 1, "text", []spot{{}}, map[string]spot{"a": {}}} {
-		described, err := s.JSON(v)
+		described, err := s.JSONType(reflect.Indirect(reflect.ValueOf(v)).Type())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -150,28 +150,13 @@ func (s *Structs) mismatch(t Type, v any) string {
 	return ""
 }
 
-func TestTextThatTellsMessagesApart(t *testing.T) {
-	type head struct {
-		Event string `json:"event"`
-	}
-	type won struct {
-		head
-		Team string
-	}
-	var s Structs
-	described, err := s.JSON(won{head: head{"won"}})
-	if want := map[string]string{"event": "won"}; err != nil || !reflect.DeepEqual(described.Texts, want) {
-		t.Errorf("%v, %v", described.Texts, err)
-	}
-}
-
 func TestWhatJSONCannotHold(t *testing.T) {
 	type deep struct{ Rows []struct{ F func() } }
 	for want, v := range map[string]any{
-		"is nil": nil, "schema.deep.Rows.F is a function": deep{}, "complex128 is a complex128": 1i, "has keys of type float64": map[float64]int{},
+		"schema.deep.Rows.F is a function": deep{}, "complex128 is a complex128": 1i, "has keys of type float64": map[float64]int{},
 	} {
 		var s Structs
-		if _, err := s.JSON(v); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := s.JSONType(reflect.TypeOf(v)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %s", err, want)
 		}
 	}

@@ -32,7 +32,6 @@ type Kind struct {
 	Inputs   []Type `json:"inputs,omitempty"`
 	Messages []Type `json:"messages,omitempty"`
 	Requests []Type `json:"requests,omitempty"`
-	Answers  []Type `json:"answers,omitempty"`
 
 	Join      *Type           `json:"join,omitempty"`      // the data of a typed join
 	Create    *Type           `json:"create,omitempty"`    // the settings of a room that a client creates

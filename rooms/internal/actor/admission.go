@@ -13,11 +13,9 @@ import (
 
 // This file connects package admit to the Room.
 
-// admissions is the state of a room that uses Kind.Admit, or that Admit looks up.
+// admissions is the state of a room that has an admit function, or that one looks up.
 type admissions struct {
 	*admit.Queue
-	joiner  *member                  // in Join
-	result  []byte                   // for joiner
 	offered map[wire.MemberID][]byte // the results for the offer that is being handled
 	lookup  lookupState
 }
@@ -31,7 +29,7 @@ func (r *Room) ownAdmissions() *admissions {
 
 // screen is admit.Queue.Screen for any kind.
 func (r *Room) screen(p Port, a peer.Attach, from wire.RoomID, data []byte, v *admit.Verdict) (result []byte, ok bool) {
-	if r.cfg.Kind.Admit == nil {
+	if admit.FuncOf(r.cfg.Kind) == nil {
 		return nil, true
 	}
 	return r.ownAdmissions().Screen(p, a, from, data, v)
@@ -46,29 +44,10 @@ func (s *admissions) awaitedSeats(free int) int {
 	return max(0, min(s.Seatless(), free))
 }
 
-// setJoiner sets the result of Kind.Admit for the Join that is about to be called.
-func (r *Room) setJoiner(m *member, result []byte) {
-	if len(result) == 0 && r.admissions == nil {
-		return
-	}
-	s := r.ownAdmissions()
-	if s.joiner, s.result = m, result; m != nil {
-		s.Joined(m.id)
-	}
-}
-
-// Admitted implements rooms.Admitted.
-func (m *member) Admitted() []byte {
-	if s := m.room.admissions; s != nil && s.joiner == m && len(s.result) > 0 {
-		return s.result
-	}
-	return nil
-}
-
-// Ready implements mail.Gate. It holds an offer back until Kind.Admit has been
+// Ready implements mail.Gate. It holds an offer back until the admit function has been
 // called for its members.
 func (m *messaging) Ready(p *mail.Packet, next []mail.Message) bool {
-	if m.room.cfg.Kind.Admit == nil || next[0].Service != mail.Transfer {
+	if next[0].Service != mail.Transfer || admit.FuncOf(m.room.cfg.Kind) == nil {
 		return true
 	}
 	g, ok := m.screenOffer(p, &next[0])

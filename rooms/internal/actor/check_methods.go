@@ -3,8 +3,11 @@ package actor
 import (
 	"fmt"
 	"reflect"
+	"slices"
+	"strings"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/route"
 )
 
 // optionalMethod describes an optional method of a handler. has is set if the
@@ -54,4 +57,81 @@ func optionalMethods(t reflect.Type, h rooms.Handler) []optionalMethod {
 func is[T any](h rooms.Handler) bool {
 	_, ok := h.(T)
 	return ok
+}
+
+// checkUnrouted finds the methods that rooms called by their names until 0.13.0. One may check a password, so
+// it must not be ignored: it has to be a route, or a route that takes bytes has to be in its place.
+func checkUnrouted(routes []rooms.Route, h rooms.Handler) error {
+	type (
+		room   = rooms.Room
+		member = rooms.Member
+		joiner = interface {
+			Join(room, member, []byte) error
+		}
+		inputter  = interface{ Input(room, member, []byte) }
+		requester = interface {
+			Request(room, member, []byte) ([]byte, error)
+		}
+		receiver = interface {
+			Receive(room, rooms.Message) ([]byte, error)
+		}
+		replier = interface {
+			Reply(room, rooms.Message, []byte, error)
+		}
+		commander = interface {
+			Command(room, []byte) ([]byte, error)
+		}
+	)
+	for _, m := range [...]struct {
+		has             bool
+		role            route.Role
+		name, on, first string
+	}{
+		{is[joiner](h) || wraps[joiner](reflect.ValueOf(h), 0), route.Join, "Join", "OnJoin", ""},
+		{is[inputter](h) || wraps[inputter](reflect.ValueOf(h), 0), route.Input, "Input", "OnInput", "let it return an error, and "},
+		{is[requester](h), route.Request, "Request", "OnRequest", ""},
+		{is[receiver](h), route.Message, "Receive", "OnMessage", "let it take (r rooms.Room, from string, data []byte), and "},
+		{is[replier](h), route.Reply, "Reply", "OnReply", "let it take (r rooms.Room, to string, sent, reply []byte, err error), and "},
+		{is[commander](h), route.Command, "Command", "OnCommand", ""},
+		{is[interface{ Configure(room, []byte) error }](h), route.Configure, "Configure", "OnConfigure", ""},
+	} {
+		if !m.has {
+			continue
+		}
+		_, replaced := route.Untyped(routes, m.role)
+		registered := slices.ContainsFunc(routes, func(r rooms.Route) bool {
+			return route.Route(r).Role() != route.Spectate && route.Route(r).IsMethod(m.name) // players must pass what spectators must
+		})
+		if !replaced && !registered {
+			typ := fmt.Sprintf("%T", h)
+			pkg, _, _ := strings.Cut(strings.TrimPrefix(typ, "*"), ".")
+			return fmt.Errorf("handler %s has a method %s that would never be called, because only routes handle events: "+
+				"%sadd rooms.%s((%s).%[2]s) to the kind's Routes. If nothing needs the method, delete it",
+				typ, m.name, m.first, m.on, strings.Replace(typ, pkg+".", "", 1))
+		}
+	}
+	return nil
+}
+
+// wraps reports whether v embeds an interface, such as rooms.Handler, whose value is a T. That interface hides T's method.
+func wraps[T any](v reflect.Value, depth int) bool {
+	const maxDepth = 8 // a handler may embed itself
+	if v = reflect.Indirect(v); v.Kind() != reflect.Struct || depth > maxDepth {
+		return false
+	}
+	for i := range v.NumField() {
+		if !v.Type().Field(i).Anonymous {
+			continue
+		}
+		inner := v.Field(i)
+		if inner.Kind() == reflect.Interface && !inner.IsNil() {
+			if inner = inner.Elem(); inner.Type().Implements(reflect.TypeFor[T]()) {
+				return true
+			}
+		}
+		if wraps[T](inner, depth+1) {
+			return true
+		}
+	}
+	return false
 }

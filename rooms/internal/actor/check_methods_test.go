@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 )
 
@@ -27,7 +28,7 @@ type ticksOnPointer struct{ plain }
 func (*ticksOnPointer) Tick(rooms.Room, time.Duration) {}
 
 func TestTickRateWantsTick(t *testing.T) {
-	kind := rooms.Kind{Name: "k", TickRate: 20, New: func() rooms.Handler { return plain{} }}
+	kind := methods.Routed(rooms.Kind{Name: "k", TickRate: 20, New: func() rooms.Handler { return plain{} }})
 	if err := Check(kind); err == nil || !strings.Contains(err.Error(), "kind k: TickRate is 20, but handler actor.plain has no method Tick") {
 		t.Errorf("without Tick: %v", err)
 	}
@@ -52,7 +53,7 @@ func TestMethodsThatWouldNeverBeCalledAreRefused(t *testing.T) {
 		{&ticksOnPointer{}, ""},
 		{plain{}, ""},
 	} {
-		kind := rooms.Kind{Name: "k", New: func() rooms.Handler { return tt.handler }}
+		kind := methods.Routed(rooms.Kind{Name: "k", New: func() rooms.Handler { return tt.handler }})
 		err := new(game).make(kind)
 		switch {
 		case tt.want == "" && err != nil:

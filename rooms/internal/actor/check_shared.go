@@ -44,15 +44,6 @@ func Uncalled(k rooms.Kind) (methods []string) {
 	if _, has := t.MethodByName("Eye"); has && !is[rooms.Looker](g.handler) {
 		methods = append(methods, "Eye(rooms.Member) (x, y, reach float64)")
 	}
-	if _, has := t.MethodByName("Configure"); has && !is[rooms.Configurer](g.handler) {
-		methods = append(methods, "Configure(rooms.Room, []byte) error")
-	}
-	if _, has := t.MethodByName("Command"); has && !is[rooms.Commander](g.handler) {
-		methods = append(methods, "Command(rooms.Room, []byte) ([]byte, error)")
-	}
-	if _, has := t.MethodByName("Request"); has && !is[rooms.Requested](g.handler) {
-		methods = append(methods, "Request(rooms.Room, rooms.Member, []byte) ([]byte, error)")
-	}
 	if _, has := t.MethodByName("Recovered"); has && !is[rooms.Recoverer](g.handler) {
 		methods = append(methods, "Recovered(rooms.Room, time.Duration)")
 	}

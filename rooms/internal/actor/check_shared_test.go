@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 )
 
@@ -35,7 +36,7 @@ func TestSharedIsCheckedAtStart(t *testing.T) {
 		{&otherShared{}, ""},
 		{&inn{script: &script{}}, ""},
 	} {
-		kind := rooms.Kind{Name: "k", New: func() rooms.Handler { return c.handler }}
+		kind := methods.Routed(rooms.Kind{Name: "k", New: func() rooms.Handler { return c.handler }})
 		if err := Check(kind); c.want == "" && err != nil || c.want != "" && (err == nil || err.Error() != c.want) {
 			t.Errorf("%T: got  %v\nwant %s", c.handler, err, c.want)
 		}

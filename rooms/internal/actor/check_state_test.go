@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 )
 
@@ -50,7 +51,7 @@ func TestKindThatWouldLoseDataIsRefused(t *testing.T) {
 		{handler: &holds[any]{state: 1}},
 		{handler: &holds[any]{state: lowerCase{gold: 1}}, want: "State.(actor.lowerCase).gold"},
 	} {
-		err := Check(rooms.Kind{Name: "k", Durability: c.durability, New: func() rooms.Handler { return c.handler }})
+		err := Check(methods.Routed(rooms.Kind{Name: "k", Durability: c.durability, New: func() rooms.Handler { return c.handler }}))
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%T: got %v, want %q", c.handler, err, c.want)
 		}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/task"
 	"github.com/limpet-games/limpet/wire"
@@ -154,7 +155,7 @@ func TestBadCheckpoints(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			cfg := open(t, &script{}, nil).cfg
 			cfg.Saved = tc.body
-			if _, err := New(cfg, start); err == nil || !strings.Contains(err.Error(), tc.want) {
+			if _, err := newRouted(cfg, start); err == nil || !strings.Contains(err.Error(), tc.want) {
 				t.Errorf("error is %v, want %q in it", err, tc.want)
 			}
 		})
@@ -189,7 +190,7 @@ func (s *starter) Start(r rooms.Room, _ rooms.Start) {
 // another start would not change again.
 func TestStartAloneIsNoChange(t *testing.T) {
 	begun := func(saved []byte, does func(rooms.Room)) *Room {
-		kind, _ := rooms.Kind{Name: "k", New: func() rooms.Handler { return &starter{start: does} }}.Checked()
+		kind, _ := methods.Routed(rooms.Kind{Name: "k", New: func() rooms.Handler { return &starter{start: does} }}).Checked()
 		r, err := New(Config{Kind: &kind, Room: "k/x", Saved: saved}, start)
 		if err != nil {
 			t.Fatal(err)
@@ -226,9 +227,9 @@ type bomb struct {
 func (b *bomb) State() any { return &b.state }
 
 func TestPanicsOfStateAreErrors(t *testing.T) {
-	kind, _ := rooms.Kind{Name: "k", New: func() rooms.Handler { return &bomb{} }}.Checked()
+	kind, _ := methods.Routed(rooms.Kind{Name: "k", New: func() rooms.Handler { return &bomb{} }}).Checked()
 	cfg := Config{Kind: &kind, Room: "k/x"}
-	r, err := New(cfg, start)
+	r, err := newRouted(cfg, start)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -243,7 +244,7 @@ func TestPanicsOfStateAreErrors(t *testing.T) {
 	if cfg.Saved, err = encMode.Marshal(s); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := New(cfg, start); err == nil || !strings.Contains(err.Error(), "boom") {
+	if _, err := newRouted(cfg, start); err == nil || !strings.Contains(err.Error(), "boom") {
 		t.Errorf("restore: %v", err)
 	}
 }
@@ -261,12 +262,12 @@ func FuzzRestore(f *testing.F) {
 	f.Add([]byte{0xa0})
 	f.Fuzz(func(t *testing.T, body []byte) {
 		s := &script{}
-		kind, err := rooms.Kind{Name: "k", New: func() rooms.Handler { return s }, Durability: rooms.Checkpoint(time.Second)}.Checked()
+		kind, err := methods.Routed(rooms.Kind{Name: "k", New: func() rooms.Handler { return s }, Durability: rooms.Checkpoint(time.Second)}).Checked()
 		if err != nil {
 			t.Fatal(err)
 		}
 		cfg := Config{Kind: new(kind), Room: "k/x", Incarnation: 3, Epoch: 50, Saved: append([]byte{}, body...)}
-		r, err := New(cfg, start)
+		r, err := newRouted(cfg, start)
 		if err != nil {
 			return
 		}
@@ -275,7 +276,7 @@ func FuzzRestore(f *testing.F) {
 			t.Fatalf("a restored room can't be saved: %v", err)
 		}
 		cfg.Saved, cfg.Kind.New = a, func() rooms.Handler { return &script{} }
-		again, err := New(cfg, start)
+		again, err := newRouted(cfg, start)
 		if err != nil {
 			t.Fatalf("a checkpoint of a restored room does not load: %v", err)
 		}

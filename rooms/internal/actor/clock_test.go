@@ -174,7 +174,7 @@ func TestMoveToAHostWithAnotherClock(t *testing.T) {
 				cfg.Saved, cfg.MigrationState = packed(t, st, tc.older)
 				cfg.Epoch, cfg.MaxTransit, cfg.JournalBase = cfg.Epoch+10, time.Second, st.Recorded()
 				there := st.now.Add(off)
-				r, err := New(cfg, there)
+				r, err := newRouted(cfg, there)
 				if err != nil {
 					t.Fatal(err)
 				}

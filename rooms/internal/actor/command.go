@@ -10,6 +10,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
+	"github.com/limpet-games/limpet/rooms/internal/route"
 	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -52,7 +53,7 @@ func (r *Room) Command(now time.Time, c Command) (Answer, commit.Promise) {
 	switch {
 	case !r.runs():
 		return refused(wire.CodeNoRoom, "the room has ended"), r.ending.saved
-	case r.game.commander(r.cfg.Kind) == nil:
+	case !r.handles(route.Command):
 		return refused(wire.CodeBadRequest, fmt.Sprintf("rooms of kind %s do not accept commands", r.Kind())), commit.Promise{}
 	case r.isPoison(c.poison()):
 		return commandFailed, commit.Promise{}
@@ -79,13 +80,12 @@ func refused(code wire.Code, text string) Answer { return Answer{Err: wire.Refus
 var commandFailed = refused(wire.CodeInputFailed, "the room's handler failed on this command")
 
 func (r *Room) applyCommand(c Command, kept commit.Promise) Answer {
-	h := r.game.commander(r.cfg.Kind)
-	data, err := r.onCommand(h, c)
+	data, err := r.onCommand(c)
 	if r.failure != nil {
 		return commandFailed
 	}
 	a := Receipt{ID: c.ID[:], Sum: xxhash.Sum64(c.Data), kept: kept}
-	if e := r.commandRefusal(r.returned(OnCommand, routedType(h), err)); e != nil {
+	if e := r.commandRefusal(r.returned(OnCommand, r.game.lastType, err)); e != nil {
 		a.Refused, a.Text = e.Code, clip(e.Text)
 	} else if len(data) > wire.MaxPayload {
 		r.log.Error("command response exceeds the size limit", "bytes", len(data), "limit", wire.MaxPayload)
@@ -161,19 +161,20 @@ func (r *Room) replayCommand(e *Entry) {
 	r.applyCommand(Command{ID: e.Instance, Keyed: e.Count == commandKeyed, Data: e.Data}, commit.Promise{})
 }
 
-func (r *Room) onCommand(h rooms.Commander, c Command) (answer []byte, err error) {
+func (r *Room) onCommand(c Command) (answer []byte, err error) {
 	r.enterFor(c.poison(), true)
 	defer r.guard()
 	defer r.survive(&err)
-	return h.Command(r, c.Data)
+	return r.dispatch(route.Command, route.Event{Data: c.Data})
 }
 
 func (r *Room) onConfigure(settings []byte) error {
-	h := r.game.configurer(r.cfg.Kind)
-	if h == nil {
+	to, routed := route.First(r.cfg.Kind.Routes, route.Configure)
+	if !routed {
 		return rooms.Refuse(fmt.Sprintf("rooms of kind %s do not accept settings", r.Kind()))
 	}
 	r.enter(nil, 0)
 	defer r.guard()
-	return r.returned(OnConfigure, "", h.Configure(r, settings))
+	_, err := r.callRoute(to, route.Event{Data: settings})
+	return r.returned(OnConfigure, "", err)
 }

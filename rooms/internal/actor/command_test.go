@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/compat"
 	"github.com/limpet-games/limpet/wire"
@@ -29,12 +30,12 @@ func (c *clerk) Command(_ rooms.Room, data []byte) ([]byte, error) {
 
 func newClerk(t *testing.T, d rooms.Durability, cfg Config) *Room {
 	t.Helper()
-	kind, err := rooms.Kind{Name: "clerk", New: func() rooms.Handler { return &clerk{} }, Durability: d}.Checked()
+	kind, err := methods.Routed(rooms.Kind{Name: "clerk", New: func() rooms.Handler { return &clerk{} }, Durability: d}).Checked()
 	if err != nil {
 		t.Fatal(err)
 	}
 	cfg.Kind, cfg.Room, cfg.Epoch = &kind, "clerk/a", cfg.Epoch+1
-	r, err := New(cfg, start)
+	r, err := newRouted(cfg, start)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -106,10 +106,10 @@ func (r *Room) hashPlayer(id wire.MemberID, who *identity) uint64 {
 	return hash
 }
 
-// typeOf returns the name of the type of an action's route, or "" if a method or a raw route gets the data.
+// typeOf returns the name of the type of an action's route, or "" if a raw route gets the data.
 func (r *Room) typeOf(a action) string {
 	routes, role := r.cfg.Kind.Routes, actionKinds[a.kind].role
-	if a.typ != "" || role == route.Join || !route.Has(routes, role) {
+	if a.typ != "" || role == route.Join {
 		return a.typ
 	}
 	to, _ := route.Typed(routes, role, a.data)

@@ -55,7 +55,7 @@ func (r *Room) applyCreation(e *Entry) error {
 	r.enter(nil, 0)
 	defer r.guard()
 	to, _ := route.First(r.cfg.Kind.Routes, route.Create) // see maker.Rule
-	_, err := to.Call(route.Event{Handler: r.game.handler, Room: r, Data: e.Data})
+	_, err := r.callRoute(to, route.Event{Data: e.Data})
 	return err
 }
 

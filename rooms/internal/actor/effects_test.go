@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/wire"
@@ -61,7 +62,7 @@ func obeying(words string) *script {
 			case "close":
 				r.Close("")
 			case "lead":
-				_, _ = rooms.Lead(r, match, r.Member(rooms.MemberID(n)))
+				_, _ = methods.Lead(r, match, r.Member(rooms.MemberID(n)))
 			case "transfer":
 				_ = rooms.Transfer(r, match, r.Member(rooms.MemberID(n)))
 			case "say":

@@ -9,7 +9,6 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/rooms/internal/compat"
@@ -70,11 +69,7 @@ func (d *delivery) call(r *Room, p Poison) {
 		if err != nil {
 			data = nil
 		}
-		if r.game.replied != nil {
-			r.game.replied.Reply(r, rooms.Message{From: string(r.cfg.Room), To: d.Name, Data: d.Sent}, data, err)
-		} else if err != nil {
-			r.log.Warn(reason.LogMessageFailed, "to", d.Name, "err", err)
-		}
+		r.routeReply(d.Name, d.Sent, data, err)
 	}
 }
 
@@ -346,9 +341,6 @@ func (r *Room) ForceFailed(now time.Time, id uint64) error {
 
 // takesReply reports whether the handler would be called for the outcome of a message.
 func (r *Room) takesReply(sent []byte) bool {
-	if _, typed := r.game.replied.(*router); !typed {
-		return r.game.replied != nil
-	}
 	to, err := route.Find(r.cfg.Kind.Routes, route.Reply, sent)
 	return err == nil && to.Decodes(sent)
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -72,7 +73,7 @@ func (w *fair) must(err error) {
 func newFair(t dice, d rooms.Durability, ticks bool) *fair {
 	w := &fair{t: t, now: start, epoch: 1}
 	var err error
-	w.kind, err = rooms.Kind{
+	w.kind, err = methods.Routed(rooms.Kind{
 		Name: "k", Durability: d, Grace: 700 * time.Millisecond, MaxMembers: 100,
 		New: func() rooms.Handler {
 			if m := (&market{w: w}); !ticks {
@@ -81,7 +82,7 @@ func newFair(t dice, d rooms.Durability, ticks bool) *fair {
 				return crier{m}
 			}
 		},
-	}.Checked()
+	}).Checked()
 	w.must(err)
 	w.boot(nil)
 	for range 5 {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/rooms/internal/task"
@@ -252,7 +253,7 @@ type stage struct {
 func open(t testing.TB, s *script, change func(*Config)) *stage {
 	t.Helper()
 	cfg := Config{
-		Kind: &rooms.Kind{Name: "k", New: func() rooms.Handler { return s }, Durability: rooms.Checkpoint(time.Second)},
+		Kind: new(methods.Routed(rooms.Kind{Name: "k", New: func() rooms.Handler { return s }, Durability: rooms.Checkpoint(time.Second)})),
 		Room: "k/x", Incarnation: 3, Epoch: 5, Host: "h", Seed: 1,
 	}
 	if change != nil {
@@ -263,7 +264,7 @@ func open(t testing.TB, s *script, change func(*Config)) *stage {
 		t.Fatal(err)
 	}
 	st := &stage{t: t, s: s, cfg: cfg, now: start, a: &fakePort{handle: 1}, b: &fakePort{handle: 2}}
-	if st.Room, err = New(cfg, st.now); err != nil {
+	if st.Room, err = newRouted(cfg, st.now); err != nil {
 		t.Fatal(err)
 	}
 	s.calls = nil
@@ -372,4 +373,10 @@ func (q *requests) RequestSeats(s transfer.SeatRequest) { q.seats = append(q.sea
 func (r *Room) requests(now time.Time) (q requests) {
 	r.Dispatch(now, &q)
 	return q
+}
+
+// newRouted is New, for a handler that package methods gives its routes.
+func newRouted(cfg Config, now time.Time) (*Room, error) {
+	cfg.Kind = new(methods.Routed(*cfg.Kind))
+	return New(cfg, now)
 }

@@ -1,6 +1,7 @@
 package actor
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
@@ -9,6 +10,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/codec"
 	"github.com/limpet-games/limpet/rooms/internal/panics"
+	"github.com/limpet-games/limpet/rooms/internal/route"
 	"github.com/limpet-games/limpet/rooms/internal/share"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -20,10 +22,7 @@ type game struct {
 	state   any          // pointer to the handler's state, or nil
 	form    *codec.Cache // of state
 
-	inputs    *router // nil if the handler's Input is called
-	requested rooms.Requested
-	receiver  rooms.Receiver
-	replied   rooms.Replied
+	lastType string // of the route that was called last
 }
 
 func (g *game) make(kind rooms.Kind) (err error) {
@@ -41,10 +40,7 @@ func (g *game) make(kind rooms.Kind) (err error) {
 	if err := checkOnce(&checkedHandlers, h, checkOptionalMethods); err != nil {
 		return fmt.Errorf("kind %s: %w", kind.Name, err)
 	}
-	g.requested, _ = h.(rooms.Requested)
-	g.receiver, _ = h.(rooms.Receiver)
-	g.replied, _ = h.(rooms.Replied)
-	if err := g.useRoutes(kind.Routes); err != nil {
+	if err := cmp.Or(route.CheckHandler(kind.Routes, h), checkUnrouted(kind.Routes, h)); err != nil {
 		return fmt.Errorf("kind %s: %w", kind.Name, err)
 	}
 	if s, ok := h.(rooms.Stateful); ok {
@@ -111,7 +107,7 @@ func Check(k rooms.Kind) error {
 		return fmt.Errorf("kind %s: TickRate is %d, but handler %T has no method Tick(rooms.Room, time.Duration)",
 			k.Name, k.TickRate, g.handler)
 	}
-	if err := errors.Join(g.checkSaved(k), g.checkSpectators(&k)); err != nil {
+	if err := errors.Join(g.checkSaved(k), checkSpectators(&k)); err != nil {
 		return fmt.Errorf("kind %s: %w", k.Name, err)
 	}
 	return nil

@@ -216,11 +216,12 @@ func (r *Room) onStop() {
 }
 
 func (r *Room) onJoin(m *member, data, admitted []byte) error {
-	r.setJoiner(m, admitted)
-	defer r.setJoiner(nil, nil)
+	if r.admissions != nil {
+		r.admissions.Joined(m.id)
+	}
 	r.enter(m, 0)
 	defer r.guard()
-	return r.returned(OnJoin, "", r.game.join(r, m, data))
+	return r.returned(OnJoin, "", r.routeJoin(m, data, admitted))
 }
 
 // onSync calls Sync. For a new member, a failure is attributed to its join.
@@ -243,7 +244,7 @@ func (r *Room) onInput(m *member, n wire.Input, payload []byte) {
 	r.enter(m, n)
 	defer r.guard()
 	err := r.routeInput(m, payload)
-	if r.returned(OnInput, r.game.inputs.lastType(), err) != nil {
+	if r.returned(OnInput, r.game.lastType, err) != nil {
 		r.rejectInput(m, n, err)
 	}
 }

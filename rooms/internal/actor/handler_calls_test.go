@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -122,7 +123,7 @@ func TestStartThatFails(t *testing.T) {
 		"Start panics": {func() rooms.Handler { return &script{starts: func(rooms.Room, rooms.Start) { panic("boom") }} }, "boom"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			kind, err := rooms.Kind{Name: "k", New: tc.h}.Checked()
+			kind, err := methods.Routed(rooms.Kind{Name: "k", New: tc.h}).Checked()
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -40,11 +40,11 @@ const (
 	EntryTask    EntryKind = 17 // u64 n | u8 failed | u16 status | str16 text | rest result: a task finished; n = 0 marks pending tasks
 	EntryMessage EntryKind = 18 // a mail.Event: a message from another room, a reply, or a step of their protocol
 	EntryAlarm   EntryKind = 24 // the preceding entries have set alarms
-	// entryAdmitted is the stored form of an EntryJoin with a result of Kind.Admit.
+	// entryAdmitted is the stored form of an EntryJoin with a result of the admit function.
 	entryAdmitted EntryKind = 27 // bytes16 result | as EntryJoin
 	EntryLookup   EntryKind = 28 // 16B id | str8 from | rest data: by Applicant.Lookup
 	EntryTarget   EntryKind = 30 // a mail.Event: the target of transit N was found, or cannot be
-	EntryAdmitted EntryKind = 31 // u64 member | rest result: of Kind.Admit, for the offer that follows
+	EntryAdmitted EntryKind = 31 // u64 member | rest result: of the admit function, for the offer that follows
 
 	EntryRTT EntryKind = 40 // u64 member | u64 round-trip time
 	// entryTimed is the encoding of an EntryInput with a view time: u64 age precedes its fields.
@@ -130,7 +130,7 @@ type Entry struct {
 	Data       []byte // join, input, command: the data; kick, close: the reason
 	Claims     []byte
 	From       wire.RoomID // join: the source room of a transfer; lookup: its sender
-	Admitted   []byte      // join: the result of Kind.Admit
+	Admitted   []byte      // join: the result of the admit function
 	Input      wire.Input
 	Count      uint64        // reserve, pass, durable: the count; command: its type
 	Flag       bool          // attach: resync; drop: from redirects; input: request; leave: skipped; start: restored

@@ -11,6 +11,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -514,7 +515,7 @@ func newJournalWorld(t dice, ticks bool, mode string) *journalWorld {
 	w := &journalWorld{t: t, mode: mode, now: start, epoch: 1, mates: map[wire.MemberID]*mate{}}
 	w.v.heard = map[wire.Seq]string{}
 	var err error
-	w.kind, err = rooms.Kind{
+	w.kind, err = methods.Routed(rooms.Kind{
 		Name: "k", Durability: rooms.Journal(), Grace: 700 * time.Millisecond, TickRate: 10,
 		ResumeMessages: 1 << 16, ResumeBytes: 1 << 24,
 		New: func() rooms.Handler {
@@ -527,7 +528,7 @@ func newJournalWorld(t dice, ticks bool, mode string) *journalWorld {
 			}
 			return h
 		},
-	}.Checked()
+	}).Checked()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -34,10 +35,10 @@ func newMetronome(t *testing.T) *journalWorld {
 	w := &journalWorld{t: undiced{t}, now: start, epoch: 1, mates: map[wire.MemberID]*mate{1: {id: 1, gen: 1}}}
 	w.v.heard = map[wire.Seq]string{}
 	var err error
-	w.kind, err = rooms.Kind{
+	w.kind, err = methods.Routed(rooms.Kind{
 		Name: "k", Durability: rooms.Journal(), Grace: time.Minute, TickRate: 40,
 		New: func() rooms.Handler { return &metronome{} },
-	}.Checked()
+	}).Checked()
 	if err != nil {
 		t.Fatal(err)
 	}

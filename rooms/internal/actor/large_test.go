@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -29,7 +30,7 @@ func (h *host) State() any { return &h.state }
 
 func openStadium(t testing.TB, n int, change func(*rooms.Kind)) *stadium {
 	t.Helper()
-	kind := rooms.Kind{Name: "k", New: func() rooms.Handler { return &host{} }, MaxMembers: 100_000}
+	kind := methods.Routed(rooms.Kind{Name: "k", New: func() rooms.Handler { return &host{} }, MaxMembers: 100_000})
 	if change != nil {
 		change(&kind)
 	}
@@ -223,7 +224,7 @@ func BenchmarkStadium(b *testing.B) {
 
 func TestMailboxHoldsAnInputOfEach(t *testing.T) {
 	for members, want := range map[int]int{0: 4096, 4096: 4096, 10_000: 10_000} {
-		k, err := rooms.Kind{Name: "k", New: func() rooms.Handler { return &still{} }, MaxMembers: members}.Checked()
+		k, err := methods.Routed(rooms.Kind{Name: "k", New: func() rooms.Handler { return &still{} }, MaxMembers: members}).Checked()
 		if err != nil || k.Mailbox != want {
 			t.Errorf("%d members: a mailbox of %d, want %d; %v", members, k.Mailbox, want, err)
 		}

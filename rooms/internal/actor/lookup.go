@@ -9,6 +9,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/admit"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
+	"github.com/limpet-games/limpet/rooms/internal/route"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -41,7 +42,7 @@ func (r *Room) HandleLookup(now time.Time, l admit.Lookup) (admit.LookupReply, e
 		return admit.LookupReply{}, r.closedRefusal()
 	case r.ending.on:
 		return admit.LookupReply{Code: mail.NoRoom}, nil
-	case r.game.receiver == nil:
+	case !r.handles(route.Message):
 		return admit.LookupReply{Code: mail.Failed, Data: fmt.Appendf(nil, "rooms of kind %s do not accept this message", r.Kind())}, nil
 	case r.isPoison(lookupPoison(l)):
 		return admit.LookupReply{Code: mail.Failed, Data: []byte("the room's handler failed on this message")}, nil
@@ -72,7 +73,7 @@ func (r *Room) applyLookup(l admit.Lookup) admit.LookupReply {
 		err = fmt.Errorf("the reply has %d bytes; the limit is %d", len(data), rooms.MaxMessageBytes)
 	}
 	s.lookup = noLookup
-	code, data := r.outcomeOf(data, r.returned(OnMessage, routedType(r.game.receiver), err))
+	code, data := r.outcomeOf(data, r.returned(OnMessage, r.game.lastType, err))
 	return admit.LookupReply{Code: code, Data: bytes.Clone(data)}
 }
 
@@ -80,5 +81,5 @@ func (r *Room) onLookup(l admit.Lookup) (_ []byte, err error) {
 	r.enterFor(lookupPoison(l), true)
 	defer r.guard()
 	defer r.survive(&err)
-	return r.game.receiver.Receive(r, rooms.Message{From: string(l.From), To: string(r.cfg.Room), Data: l.Data})
+	return r.routeMessage(l.From, l.Data)
 }

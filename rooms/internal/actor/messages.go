@@ -228,12 +228,13 @@ func (m *messaging) apply() {
 func (m *messaging) receive(e *mail.Event) {
 	r := m.room
 	r.received = r.received || e.Peer.Room != r.cfg.Room
+	r.game.lastType = ""
 	var data []byte
 	var err error
 	switch {
 	case e.Code != mail.Replied:
 		err = errors.New(string(e.Data))
-	case e.Service == mail.Game && r.game.receiver != nil:
+	case e.Service == mail.Game && r.handles(route.Message):
 		data, err = r.onReceive(e)
 	default:
 		err = fmt.Errorf("rooms of kind %s do not accept this message", r.Kind())
@@ -261,7 +262,7 @@ func (m *messaging) receive(e *mail.Event) {
 	if state != immediate {
 		return
 	}
-	if !e.Skipped && isLost(r.returned(OnMessage, routedType(r.game.receiver), result)) {
+	if !e.Skipped && isLost(r.returned(OnMessage, r.game.lastType, result)) {
 		r.log.Error("reply cannot be encoded, or exceeds the size limit: sending an empty one", "to", e.Peer.Room, "err", result)
 	}
 	code, data := r.outcomeOf(data, err)
@@ -278,7 +279,7 @@ func (r *Room) onReceive(e *mail.Event) (_ []byte, err error) {
 	r.enterFor(poisonOf(e), true)
 	defer r.guard()
 	defer r.survive(&err)
-	return r.game.receiver.Receive(r, rooms.Message{From: string(e.Peer.Room), To: string(r.cfg.Room), Data: e.Data})
+	return r.routeMessage(e.Peer.Room, e.Data)
 }
 
 // outcomeOf converts a handler's result for the sender.
@@ -304,7 +305,7 @@ func (m *messaging) reply(e *mail.Event, sent mail.Message) {
 		if err := r.transfers.out.Resolve(e, sent.Data); err != nil {
 			r.log.Error("outcome of an unknown transfer", "room", e.Peer.Room, "err", err)
 		}
-	case sent.Service == mail.Game && (r.game.replied != nil || e.Skipped || len(m.lostRoutes) > 0) && r.runs():
+	case sent.Service == mail.Game && (r.handles(route.Reply) || e.Skipped || len(m.lostRoutes) > 0) && r.runs():
 		d := deliveryOfReply(e, &sent)
 		if e.Skipped || len(m.lostRoutes) > 0 {
 			d.Shape = m.shapeOf(sent.Data)

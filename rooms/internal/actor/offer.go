@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/admit"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/rooms/internal/stay"
 	"github.com/limpet-games/limpet/rooms/internal/transfer"
@@ -25,7 +26,7 @@ func (r destination) decideOffer(e *mail.Event) {
 		err = r.checkOffer(&o)
 	}
 	switch s := r.admissions.takeGroup(e); {
-	case errors.Is(err, errNotYet), err == nil && s == nil && r.cfg.Kind.Admit != nil:
+	case errors.Is(err, errNotYet), err == nil && s == nil && admit.FuncOf(r.cfg.Kind) != nil:
 		e.Code, e.Data = mail.NoRoom, nil // the source tries again
 	case errors.Is(err, rooms.ErrFull):
 		e.Code, e.Data = mail.Full, nil
@@ -201,7 +202,7 @@ func (r destination) returnGroup(g *joiningGroup) {
 		if !m.gone {
 			r.removeMember(m)
 			left = append(left, m)
-		} else if r.transfers.out.SendsOn(transfer.Member{ID: m.id, Stay: n}) { // a Join has called Lead
+		} else if r.transfers.out.SendsOn(transfer.Member{ID: m.id, Stay: n}) { // its join has started a lead
 			r.transfers.out.Drop(m.id)
 		}
 		r.transfers.in.UndoArrival(m.id, n)

@@ -1,13 +1,10 @@
 package actor
 
 import (
-	"log/slog"
-
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/compat"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/rooms/internal/route"
-	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -86,22 +83,6 @@ func (r *Room) checkReply(d *delivery, fresh bool) (v compat.Verdict) {
 		v = check(compat.Reply, d.Data, d.Author, fresh)
 	}
 	return v
-}
-
-// checkSeat returns an error while the member of a Lead must wait for another build. It has no room to return to,
-// so if none is left it joins with what this build reads.
-func (r *Room) checkSeat(from wire.RoomID, x transfer.Member, author compat.ID) *wire.Error {
-	if !r.isForeign(author) {
-		return nil
-	}
-	switch v := r.cfg.Builds.Check(compat.Payload{Role: compat.Join, Room: r.cfg.Room, Peer: from, Data: x.Data, Author: author}); v.Action {
-	case compat.Hold:
-		return stream.Busy(v.Why)
-	case compat.Reject:
-		r.log.Error("member of a Lead arrives without a part of its data; rooms.Transfer would have kept it in its room",
-			slog.Uint64("member", uint64(x.ID)), slog.String("from", string(from)), slog.String("why", v.Why))
-	}
-	return nil
 }
 
 // outsiderRoles has the roles of the data that clients and backends send. The host checks a backend's settings.

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
@@ -184,8 +185,8 @@ func (p *nullPort) Send(_ peer.Kind, head, tail []byte) {
 
 // crowd is a room with n members behind each of some gateways.
 func crowd(t testing.TB, gateways, n int) (*Room, []*nullPort) {
-	kind, err := rooms.Kind{Name: "k", New: func() rooms.Handler { return &still{} }, MaxMembers: gateways * n,
-		Durability: rooms.Checkpoint(time.Second)}.Checked()
+	kind, err := methods.Routed(rooms.Kind{Name: "k", New: func() rooms.Handler { return &still{} }, MaxMembers: gateways * n,
+		Durability: rooms.Checkpoint(time.Second)}).Checked()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms/internal/failed"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
+	"github.com/limpet-games/limpet/rooms/internal/route"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -88,7 +89,7 @@ func (r *Room) missCall(c *failed.Call) {
 
 // miss keeps the outcome of a closed room's message.
 func (m *messaging) miss(e *mail.Event, sent mail.Message) {
-	if sent.OfGame() && e.Code != mail.Deferred && m.room.game.replied != nil {
+	if sent.OfGame() && e.Code != mail.Deferred && m.room.handles(route.Reply) {
 		m.room.missCall(replyCall(e, sent, m.room.now))
 	}
 }

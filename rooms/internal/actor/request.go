@@ -7,6 +7,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/route"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
@@ -41,9 +42,9 @@ func (r *Room) Request(now time.Time, p Port, w peer.Who, n, answered wire.Input
 	case r.isPoison(Poison{m.id, m.instance, n}):
 		r.skipInput(m, n)
 		r.respond(m, n, wire.CodeInputFailed, []byte(failedText))
-	case r.game.requested == nil:
+	case !r.handles(route.Request):
 		r.skipInput(m, n)
-		r.respond(m, n, wire.CodeBadRequest, []byte(r.game.noRequests(payload)))
+		r.respond(m, n, wire.CodeBadRequest, []byte(r.noRequests(payload)))
 	case r.mail.defersTooMany(m.id):
 		r.skipInput(m, n)
 		r.respond(m, n, wire.CodeBusy, []byte(manyDeferred))
@@ -57,19 +58,18 @@ func (r *Room) Request(now time.Time, p Port, w peer.Who, n, answered wire.Input
 	}
 }
 
-// applyRequest calls the handler and sends its response. A handler without a
-// Request method gets here only when replaying the journal of another build.
+// applyRequest calls the handler and sends its response. A kind without a
+// route for requests gets here only when replaying the journal of another build.
 func (r *Room) applyRequest(m *member, n wire.Input, payload []byte) {
 	m.applied = n
 	r.ack(m)
 	r.commit.Changed()
-	h := r.game.requested
-	if h == nil {
+	if !r.handles(route.Request) {
 		return
 	}
 	asker := m.port // the handler may remove the member
 	r.answering = true
-	data, err := r.onRequest(h, m, n, payload)
+	data, err := r.onRequest(m, n, payload)
 	r.answering = false
 	if r.failure != nil {
 		return
@@ -79,7 +79,7 @@ func (r *Room) applyRequest(m *member, n wire.Input, payload []byte) {
 	if r.mail.endRequest(err) != immediate && (err == nil || !m.gone) {
 		return
 	}
-	code, data := r.responseOf(m, data, r.returned(OnRequest, routedType(h), err))
+	code, data := r.responseOf(m, data, r.returned(OnRequest, r.game.lastType, err))
 	r.respond(m, n, code, data)
 	if m.gone && asker != nil && (r.ending.on || r.transfers.out.Has(m.id)) { // after a kick, the kick replaces the response
 		w := peer.Who{Handle: asker.Handle, Member: m.id, Generation: m.gen}
@@ -112,11 +112,11 @@ func (r *Room) responseOf(m *member, data []byte, err error) (wire.Code, []byte)
 	return code, data
 }
 
-func (r *Room) onRequest(h rooms.Requested, m *member, n wire.Input, payload []byte) (_ []byte, err error) {
+func (r *Room) onRequest(m *member, n wire.Input, payload []byte) (_ []byte, err error) {
 	r.enter(m, n)
 	defer r.guard()
 	defer r.survive(&err)
-	return h.Request(r, m, payload)
+	return r.dispatch(route.Request, route.Event{Member: m, Data: payload})
 }
 
 // respond sends the response to a request, and keeps a copy.

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -147,7 +148,7 @@ func TestTicksWaitForTheirResult(t *testing.T) {
 		"":         func(_ *till, r rooms.Room) { r.All().Latest(1, nil) },
 		"message":  func(_ *till, r rooms.Room) { r.All().Send(nil) },
 		"kick":     func(_ *till, r rooms.Room) { r.Kick(r.Member(1), "") },
-		"lead":     func(_ *till, r rooms.Room) { _, _ = rooms.Lead(r, match, r.Member(1)) },
+		"lead":     func(_ *till, r rooms.Room) { _, _ = methods.Lead(r, match, r.Member(1)) },
 		"transfer": func(_ *till, r rooms.Room) { _ = rooms.Transfer(r, match, r.Member(1)) },
 		"durable":  func(_ *till, r rooms.Room) { r.Durable(func() {}) },
 	} {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/state/statesync"
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -334,7 +335,7 @@ func openReef(t testing.TB, moves float64) (r *Room, next func()) {
 			s.shown.Crabs[i] = s.shown.All[i]
 		}
 	}
-	kind, err := rooms.Kind{Name: "k", New: func() rooms.Handler { return s }, Durability: rooms.None()}.Checked()
+	kind, err := methods.Routed(rooms.Kind{Name: "k", New: func() rooms.Handler { return s }, Durability: rooms.None()}).Checked()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -433,7 +434,7 @@ func (h *steps) Join(_ rooms.Room, m rooms.Member, _ []byte) error {
 func openSteps(t *testing.T, poisoned ...Poison) *Room {
 	h := &steps{}
 	h.shown.Players, h.shown.Bags = map[rooms.MemberID]*stepper{}, rooms.Own[string]{}
-	kind, err := rooms.Kind{Name: "k", New: func() rooms.Handler { return h }, MaxMembers: 1000}.Checked()
+	kind, err := methods.Routed(rooms.Kind{Name: "k", New: func() rooms.Handler { return h }, MaxMembers: 1000}).Checked()
 	if err != nil {
 		t.Fatal(err)
 	}

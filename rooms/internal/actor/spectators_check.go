@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/mistake"
 	"github.com/limpet-games/limpet/rooms/internal/panics"
 	"github.com/limpet-games/limpet/rooms/internal/route"
 	"github.com/limpet-games/limpet/wire"
@@ -16,21 +15,20 @@ import (
 // This file asks the handler whether a new spectator may watch: with rooms.OnSpectate, or else with the join.
 
 // triesJoins reports whether spectators must pass the join.
-func (g *game) triesJoins(k *rooms.Kind) bool {
-	hasJoin := route.Has(k.Routes, route.Join) || !mistake.InheritsJoin(g.handler)
-	return k.MaxSpectators > 0 && hasJoin && !route.Has(k.Routes, route.Spectate)
+func triesJoins(k *rooms.Kind) bool {
+	return k.MaxSpectators > 0 && route.Has(k.Routes, route.Join) && !route.Has(k.Routes, route.Spectate)
 }
 
 // checkSpectators returns an error if a kind's join cannot be tried. A room that is never restored may keep its password
 // outside its state, so that a copy would lack it.
-func (g *game) checkSpectators(k *rooms.Kind) error {
-	if k.Durability == rooms.None() && g.triesJoins(k) {
+func checkSpectators(k *rooms.Kind) error {
+	if k.Durability == rooms.None() && triesJoins(k) {
 		return errors.New("with the durability None, spectators cannot be checked by the join: add a route of rooms.OnSpectate")
 	}
 	return nil
 }
 
-// askHandler returns an error if the handler rejects a new spectator. admitted is the result of Kind.Admit.
+// askHandler returns an error if the handler rejects a new spectator. admitted is the result of the admit function.
 func (s spectatorPart) askHandler(a *peer.Attach, admitted []byte) *wire.Error {
 	r := s.r
 	if r.isPoison(Poison{Member: a.Member}) {
@@ -41,7 +39,7 @@ func (s spectatorPart) askHandler(a *peer.Attach, admitted []byte) *wire.Error {
 	followsTransfer := a.Why != peer.WhyJoin // the game has sent it here
 	if to, has := route.First(r.cfg.Kind.Routes, route.Spectate); has {
 		err = r.onSpectate(to, m, a.Data)
-	} else if !followsTransfer && r.game.triesJoins(r.cfg.Kind) {
+	} else if !followsTransfer && triesJoins(r.cfg.Kind) {
 		err = r.tryJoin(m, a.Data, admitted)
 		s.hintAtRoute(err)
 	}
@@ -72,7 +70,7 @@ func (r *Room) onSpectate(to route.Route, m *member, data []byte) (err error) {
 			err = panics.New(v)
 		}
 	}()
-	_, err = to.Call(route.Event{Handler: r.game.handler, Room: r, Member: m, Data: data})
+	_, err = r.callRoute(to, route.Event{Member: m, Data: data})
 	return err
 }
 

@@ -25,7 +25,7 @@ func TestAliasesAreReportedAndSaved(t *testing.T) {
 	watch, now := new(AliasWatch), time.Now()
 	start := func(cfg Config) *Room {
 		cfg.Kind, cfg.Room, cfg.Log = &kind, "k/a", slog.New(slog.NewTextHandler(&log, nil))
-		r, err := New(cfg, now)
+		r, err := newRouted(cfg, now)
 		if err != nil {
 			t.Fatal(err)
 		}

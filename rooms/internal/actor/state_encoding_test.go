@@ -8,6 +8,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/codec"
 )
@@ -54,12 +55,12 @@ func (r *rounds) State() any { return r.state }
 
 // saveRound saves a room whose state is s.
 func saveRound(t *testing.T, s *round) ([]byte, Config) {
-	kind, err := rooms.Kind{Name: "k", New: func() rooms.Handler { return &rounds{state: begun()} }}.Checked()
+	kind, err := methods.Routed(rooms.Kind{Name: "k", New: func() rooms.Handler { return &rounds{state: begun()} }}).Checked()
 	if err != nil {
 		t.Fatal(err)
 	}
 	cfg := Config{Kind: &kind, Room: "k/x", Epoch: 1}
-	r, err := New(cfg, start)
+	r, err := newRouted(cfg, start)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -79,7 +80,7 @@ func TestZerosStayZeros(t *testing.T) {
 	} {
 		body, cfg := saveRound(t, want)
 		cfg.Saved, cfg.Epoch = body, 2
-		r, err := New(cfg, start)
+		r, err := newRouted(cfg, start)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -124,7 +125,7 @@ func TestStatesOfTheFirstRelease(t *testing.T) {
 	if cfg.Saved, err = encMode.Marshal(s); err != nil {
 		t.Fatal(err)
 	}
-	r, err := New(cfg, start)
+	r, err := newRouted(cfg, start)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -138,7 +139,7 @@ func TestStateThatCantComeBackIsRefused(t *testing.T) {
 	st := open(t, &script{}, nil)
 	type secret struct{ N int }
 	h := &loose{}
-	kind, err := rooms.Kind{Name: "k", New: func() rooms.Handler { return h }}.Checked()
+	kind, err := methods.Routed(rooms.Kind{Name: "k", New: func() rooms.Handler { return h }}).Checked()
 	if err != nil {
 		t.Fatal(err)
 	}

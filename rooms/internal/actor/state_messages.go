@@ -91,7 +91,7 @@ func (m *messaging) lacksRoute(e *mail.Event) bool {
 // of the given shape.
 func (r *Room) misfits(shape uint32, data []byte) (lost Losses) {
 	k := r.cfg.Kind
-	if _, typed := r.game.replied.(*router); shape == 0 || !typed && r.game.replied != nil {
+	if shape == 0 {
 		return nil
 	}
 	if to, ok := route.Typed(k.Routes, route.Reply, data); !ok || to.Shape() != shape {

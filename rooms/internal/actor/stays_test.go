@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/rooms/internal/stay"
@@ -142,7 +143,7 @@ func stopOf(id wire.RoomID) int { return int(id.Name()[0] - '0') }
 
 func newTour(t *testing.T, d rooms.Durability, oldGateway bool) *tour {
 	w := &tour{t: t, now: start, oldGateway: oldGateway, instance: wire.Instance{1}}
-	kind, err := rooms.Kind{Name: "stop", Durability: d, Grace: time.Hour, New: func() rooms.Handler { return &tourGame{w: w} }}.Checked()
+	kind, err := methods.Routed(rooms.Kind{Name: "stop", Durability: d, Grace: time.Hour, New: func() rooms.Handler { return &tourGame{w: w} }}).Checked()
 	w.must(err)
 	for i := range w.stops {
 		w.stops[i] = &tourStop{w: w, cfg: Config{Kind: &kind, Room: wire.Room("stop", fmt.Sprint(i)), Incarnation: 3, Epoch: 5, Build: "one"}}

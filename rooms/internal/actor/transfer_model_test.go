@@ -11,6 +11,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/rooms/internal/transfer"
@@ -97,8 +98,8 @@ func (g *zoneGame) Input(r rooms.Room, m rooms.Member, data []byte) {
 	if data[1]%4 == 0 {
 		who = slices.Collect(r.Members)
 	}
-	next := func(m rooms.Member) []byte { return strconv.AppendInt(nil, int64(g.book.Trips[m.ID()]+1), 10) }
-	if _, err := rooms.Lead(r, rooms.To{Kind: "zone", Name: string(data[:1]), Data: next}, who...); err == nil && data[1]%16 == 0 {
+	next := func(m rooms.Member) any { return strconv.AppendInt(nil, int64(g.book.Trips[m.ID()]+1), 10) }
+	if _, err := methods.Lead(r, rooms.To{Kind: "zone", Name: string(data[:1]), Join: next}, who...); err == nil && data[1]%16 == 0 {
 		r.Close("done")
 	}
 }
@@ -153,7 +154,7 @@ func newAtlas(t *rapid.T, kinds uint64) *atlas {
 	for i := range 4 {
 		z := &zone{w: w, id: wire.Room("zone", string(rune('a'+i)))}
 		bits := mix(kinds) >> (8 * i)
-		kind, err := rooms.Kind{
+		kind, err := methods.Routed(rooms.Kind{
 			Name: "zone", Grace: zoneGrace << (bits & 1),
 			Durability: []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()}[bits>>1&1],
 			New: func() rooms.Handler {
@@ -161,7 +162,7 @@ func newAtlas(t *rapid.T, kinds uint64) *atlas {
 				z.game.book.Trips = map[rooms.MemberID]int{}
 				return z.game
 			},
-		}.Checked()
+		}).Checked()
 		w.must(err)
 		z.kind = kind
 		w.zones = append(w.zones, z)
@@ -420,7 +421,7 @@ func (z *zone) start(change func(*Config)) {
 	cfg := Config{Kind: &z.kind, Room: z.id, Incarnation: z.incarnation, Epoch: wire.Epoch(w.draw()), Host: "h", Saved: z.body,
 		JournalBase: z.base, Time: w.now}
 	change(&cfg)
-	r, err := New(cfg, w.now)
+	r, err := newRouted(cfg, w.now)
 	w.must(err)
 	if why := r.Diverged(); why != "" {
 		w.t.Fatalf("replay of %s: %s", z.id, why)

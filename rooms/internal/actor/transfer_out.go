@@ -22,25 +22,6 @@ import (
 
 // This file is the source side of transfers.
 
-// Lead implements rooms.Lead.
-func (r *Room) Lead(to rooms.To, who []rooms.Member) (string, error) {
-	if to.Find || to.Existing {
-		return "", errors.New("only Transfer supports Find and Existing")
-	}
-	t, members, err := r.planTransfer(to, who)
-	if err != nil {
-		return "", err
-	}
-	issued, err := effectPart{r}.issue(effect.Effect{Kind: effect.Redirect, To: listIDs(members), Data: mustEncode(t)})
-	if err == nil {
-		err = decMode.Unmarshal(issued.Data, t) // a replay keeps the original target
-	}
-	if err != nil {
-		return "", err
-	}
-	return t.Room.Name(), nil
-}
-
 // Transfer implements rooms.Transfer.
 func (r *Room) Transfer(to rooms.To, who []rooms.Member) error {
 	if err := r.checkLasting(); err != nil {
@@ -95,7 +76,7 @@ func mustEncode(v any) []byte {
 // InTransit implements rooms.InTransit.
 func (m *member) InTransit() bool { return m.room.transfers.out.InTransit(m.id) && !m.gone }
 
-// planTransfer checks the arguments of Lead or Transfer, and returns a redirect
+// planTransfer checks the arguments of a transfer, and returns a redirect
 // and its members.
 func (r *Room) planTransfer(to rooms.To, who []rooms.Member) (t *transfer.Redirect, members []*member, err error) {
 	if r.readOnly || !r.runs() {
@@ -107,15 +88,11 @@ func (r *Room) planTransfer(to rooms.To, who []rooms.Member) (t *transfer.Redire
 			return nil, nil, err
 		}
 	}
-	if to.Join != nil && to.Data != nil || to.Configure != nil && to.Settings != nil {
-		return nil, nil, errors.New("cannot transfer with both Join and Data, or both Configure and Settings")
+	settings, err := route.EncodeData(to.Configure)
+	if err != nil {
+		return nil, nil, fmt.Errorf("encode settings: %w", err)
 	}
-	if to.Configure != nil {
-		if to.Settings, err = route.EncodeData(to.Configure); err != nil {
-			return nil, nil, fmt.Errorf("encode settings: %w", err)
-		}
-	}
-	if t, err = transfer.NewRedirect(r.now, r.cfg.Room, to); err == nil {
+	if t, err = transfer.NewRedirect(r.now, r.cfg.Room, to, settings); err == nil {
 		members, err = s.addMembers(t, &to, who)
 	}
 	return t, members, err
@@ -123,13 +100,10 @@ func (r *Room) planTransfer(to rooms.To, who []rooms.Member) (t *transfer.Redire
 
 // joinData returns the data that a transfer carries for m.
 func joinData(to *rooms.To, m *member) ([]byte, error) {
-	switch {
-	case to.Join != nil:
-		return route.EncodeData(to.Join(m))
-	case to.Data != nil:
-		return to.Data(m), nil
+	if to.Join == nil {
+		return nil, nil
 	}
-	return nil, nil
+	return route.EncodeData(to.Join(m))
 }
 
 // source implements transfer.Source.
@@ -191,25 +165,6 @@ func (r source) addMembers(t *transfer.Redirect, to *rooms.To, who []rooms.Membe
 
 // canLeave reports whether a transfer can take a member. Only a replay that differs asks for others.
 func (r source) canLeave(id wire.MemberID) bool { return r.members[id] != nil && !r.InTransit(id) }
-
-// lead carries out an effect.Redirect.
-func (r source) lead(e *effect.Effect) error {
-	t := new(transfer.Redirect)
-	if err := decMode.Unmarshal(e.Data, t); err != nil {
-		return err
-	}
-	t.Author = r.author()
-	t.Members = slices.DeleteFunc(t.Members, func(x transfer.Member) bool { return !r.canLeave(x.ID) })
-	var members []*member
-	for _, x := range t.Members {
-		members = append(members, r.members[x.ID])
-	}
-	r.depart(t, members)
-	for _, m := range members {
-		r.onLeave(m, rooms.Led, 0)
-	}
-	return nil
-}
 
 // startGroup carries out an effect.Group.
 func (r source) startGroup(e *effect.Effect) error {

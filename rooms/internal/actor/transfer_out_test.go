@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
@@ -14,7 +15,7 @@ import (
 )
 
 // match is where the tests' lobby leads its members, with the member's id as the data.
-var match = rooms.To{Kind: "match", Name: "x7", Data: func(m rooms.Member) []byte { return fmt.Append(nil, "team ", m.ID()) }}
+var match = rooms.To{Kind: "match", Name: "x7", Join: func(m rooms.Member) any { return fmt.Append(nil, "team ", m.ID()) }}
 
 // lead has the room lead members on.
 func (st *stage) lead(to rooms.To, ids ...wire.MemberID) {
@@ -23,7 +24,7 @@ func (st *stage) lead(to rooms.To, ids ...wire.MemberID) {
 	for _, id := range ids {
 		who = append(who, st.members[id])
 	}
-	if name, err := st.Lead(to, who); err != nil || name == "" {
+	if name, err := st.LeadAs013(to, who); err != nil || name == "" {
 		st.t.Fatal(name, err)
 	}
 }
@@ -186,7 +187,7 @@ func TestNextRoomThatCannotBeMade(t *testing.T) {
 func TestLedOnByOnesOwnJoin(t *testing.T) {
 	s := &script{join: func(r rooms.Room, m rooms.Member, _ []byte) error {
 		if r.Len() == 2 {
-			_, err := rooms.Lead(r, match, slices.Collect(r.Members)...)
+			_, err := methods.Lead(r, match, slices.Collect(r.Members)...)
 			return err
 		}
 		return nil
@@ -249,7 +250,7 @@ func TestLeadsThatAreRefused(t *testing.T) {
 	lobby := open(t, &script{}, nil)
 	lobby.joins(lobby.a, 1)
 	one := []rooms.Member{lobby.members[1]}
-	long := func(rooms.Member) []byte { return make([]byte, wire.MaxJoinData+1) }
+	long := func(rooms.Member) any { return make([]byte, wire.MaxJoinData+1) }
 	for name, try := range map[string]struct {
 		to  rooms.To
 		who []rooms.Member
@@ -259,15 +260,15 @@ func TestLeadsThatAreRefused(t *testing.T) {
 		"bad kind":   {rooms.To{Kind: "A match"}, one},
 		"bad name":   {rooms.To{Kind: "match", Name: "a/b"}, one},
 		"bad labels": {rooms.To{Kind: "match", Labels: map[string]string{"map": strings.Repeat("x", 65)}}, one},
-		"long data":  {rooms.To{Kind: "match", Data: long}, one},
-		"settings":   {rooms.To{Kind: "match", Settings: make([]byte, transfer.MaxSettings+1)}, one},
+		"long data":  {rooms.To{Kind: "match", Join: long}, one},
+		"settings":   {rooms.To{Kind: "match", Configure: make([]byte, transfer.MaxSettings+1)}, one},
 	} {
-		if got, err := lobby.Lead(try.to, try.who); err == nil || lobby.Len() != 1 {
+		if got, err := lobby.LeadAs013(try.to, try.who); err == nil || lobby.Len() != 1 {
 			t.Errorf("%s: led to %q, %d members left", name, got, lobby.Len())
 		}
 	}
-	if got, err := rooms.Lead(nil, match, one...); err == nil {
-		t.Errorf("a room that is none leads to %q", got)
+	if rooms.Transfer(nil, match, one...) == nil {
+		t.Error("a room that is none transfers")
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
@@ -26,7 +27,7 @@ func openZone(t *testing.T, name string, change func(*rooms.Kind)) *stage {
 // sendTo transfers a member to next with data. It returns the order, and the generation of the token.
 func (st *stage) sendTo(next *stage, id wire.MemberID, data string) (transfer.SeatRequest, wire.Generation) {
 	st.t.Helper()
-	st.lead(rooms.To{Kind: next.Kind(), Name: next.Name(), Data: func(rooms.Member) []byte { return []byte(data) }}, id)
+	st.lead(rooms.To{Kind: next.Kind(), Name: next.Name(), Join: func(rooms.Member) any { return []byte(data) }}, id)
 	st.saves()
 	all := st.orders()
 	o := all[len(all)-1]
@@ -292,7 +293,7 @@ type porter struct{ *script }
 
 func (porter) Request(r rooms.Room, m rooms.Member, data []byte) (answer []byte, err error) {
 	if strings.Contains(string(data), "lead") {
-		_, err = rooms.Lead(r, match, m)
+		_, err = methods.Lead(r, match, m)
 	}
 	if strings.Contains(string(data), "close") {
 		r.Close("done")
@@ -334,7 +335,7 @@ func TestAnswerOfARequestThatTransfersSurvivesACrash(t *testing.T) {
 // A gateway repeats a join whose answer it has missed.
 func TestRepeatedJoinOfAMemberThatItTransferred(t *testing.T) {
 	s := &script{join: func(r rooms.Room, m rooms.Member, _ []byte) error {
-		_, err := rooms.Lead(r, match, m)
+		_, err := methods.Lead(r, match, m)
 		return err
 	}}
 	lobby := open(t, s, nil)
@@ -377,9 +378,9 @@ func TestPartingMemberGetsNoChangeAfterMissedOnes(t *testing.T) {
 
 // Whether Lead is within its bounds depends on who has arrived meanwhile.
 func TestReplayedLeadMeetsTheSameBounds(t *testing.T) {
-	bag := rooms.To{Kind: "match", Name: "x7", Data: func(rooms.Member) []byte { return make([]byte, wire.MaxJoinData) }}
+	bag := rooms.To{Kind: "match", Name: "x7", Join: func(rooms.Member) any { return make([]byte, wire.MaxJoinData) }}
 	s := &script{input: func(r rooms.Room, _ rooms.Member, _ []byte) {
-		if _, err := rooms.Lead(r, bag, slices.Collect(r.Members)...); err != nil {
+		if _, err := methods.Lead(r, bag, slices.Collect(r.Members)...); err != nil {
 			r.All().Send([]byte(err.Error()))
 		}
 	}}

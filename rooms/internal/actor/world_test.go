@@ -10,6 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -74,14 +75,14 @@ func newWorld(t fataler) *world {
 		t: t, now: time.Unix(1000, 0), byMember: map[wire.MemberID]*player{},
 		sent: map[rooms.MemberID][]sentMark{}, lineage: map[wire.Epoch]wire.Epoch{},
 	}
-	kind, err := rooms.Kind{
+	kind, err := methods.Routed(rooms.Kind{
 		Name: "scribe", New: func() rooms.Handler {
 			s := &scribe{w: w}
 			s.book.Applied = map[string][]uint64{}
 			return s
 		},
 		MaxMembers: 5, Grace: 5 * time.Second, ResumeMessages: 12, ResumeBytes: 1 << 10, Durability: rooms.Checkpoint(time.Second),
-	}.Checked()
+	}).Checked()
 	w.must(err)
 	w.kind = kind
 	w.boot()
@@ -376,7 +377,7 @@ func (w *world) move(arg uint32) {
 			}
 		}
 	}
-	next, err := New(cfg, w.now)
+	next, err := newRouted(cfg, w.now)
 	w.must(err)
 	w.room = next
 	w.moves++

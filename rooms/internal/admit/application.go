@@ -10,13 +10,14 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/panics"
+	"github.com/limpet-games/limpet/rooms/internal/route"
 	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
 )
 
 const (
-	// Timeout is the time that Kind.Admit has. A gateway waits twice as long
+	// Timeout is the time that the admit function has. A gateway waits twice as long
 	// for a join, which leaves time to repeat it after a migration.
 	Timeout   = 5 * time.Second
 	MaxResult = 16 << 10 // bytes in its result
@@ -28,7 +29,17 @@ var (
 	ErrBusy    = errors.New("too many calls are running on this host")
 )
 
-// Application is a pending call of Kind.Admit.
+// Func is the admit function of rooms.OnAdmit, with its result encoded.
+type Func = func(context.Context, rooms.Applicant) ([]byte, error)
+
+// FuncOf returns the admit function of a kind, or nil.
+func FuncOf(k *rooms.Kind) Func {
+	join, _ := route.First(k.Routes, route.Join)
+	f, _ := join.Admit().(Func)
+	return f
+}
+
+// Application is a pending call of the admit function.
 type Application struct {
 	// Cancel, if the host sets it, is called when the room no longer waits.
 	Cancel func()
@@ -50,7 +61,7 @@ func (a *Application) PlayerKey() string { return cmp.Or(a.who.User, a.who.Guest
 // it is not for a client's join.
 func (app *Application) Join() (stream.Port, *peer.Attach) { return app.port, app.attach }
 
-// Run calls Kind.Admit. Unlike the room's methods, it may run on any goroutine.
+// Run calls the admit function. Unlike the room's methods, it may run on any goroutine.
 func (app *Application) Run(ctx context.Context, deliver LookupFunc) (result []byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()

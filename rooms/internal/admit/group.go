@@ -18,7 +18,7 @@ type GroupID struct {
 	N    uint64
 }
 
-// Group holds the calls of Kind.Admit for the members of one offer. The room does
+// Group holds the calls of the admit function for the members of one offer. The room does
 // not accept the offer until the results are in, so nothing needs to be saved: the
 // source repeats the offer to the next instance.
 type Group struct {

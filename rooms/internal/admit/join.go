@@ -13,7 +13,7 @@ import (
 	"github.com/limpet-games/limpet/wire/peer"
 )
 
-// Verdict is the result of Kind.Admit for an attach.
+// Verdict is the result of the admit function for an attach.
 type Verdict struct {
 	from   wire.RoomID // with data, what Admit was given
 	data   []byte
@@ -21,7 +21,7 @@ type Verdict struct {
 	err    error
 }
 
-// Screen returns the result of Kind.Admit for a new member, whose Join would get
+// Screen returns the result of the admit function for a new member, whose Join would get
 // data from the room from. v is nil unless the attach has waited. If Screen
 // returns false, the attach has been rejected, or is retried with a verdict.
 func (q *Queue) Screen(p stream.Port, a peer.Attach, from wire.RoomID, data []byte, v *Verdict) (result []byte, ok bool) {
@@ -91,7 +91,7 @@ func (q *Queue) cancel(match func(*Application) bool) {
 	}
 }
 
-// reject responds to an attach for which Kind.Admit has failed. A transferred or
+// reject responds to an attach for which the admit function has failed. A transferred or
 // restored player is already in the game, and must not drop out because a service
 // is briefly down. It retries for the grace period.
 func (q *Queue) reject(p stream.Port, a peer.Attach, err error) {

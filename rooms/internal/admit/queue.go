@@ -1,4 +1,4 @@
-// Package admit holds joins back while the host calls Kind.Admit.
+// Package admit holds joins back while the host calls the admit function.
 //
 // Waiting joins are neither saved nor journaled: if the instance ends, their
 // gateways repeat them with the next one. Only the result is journaled, with the
@@ -68,7 +68,7 @@ func (q *Queue) Len() int { return len(q.waiting) }
 // Seatless returns how many waiting joins need a free seat.
 func (q *Queue) Seatless() int { return q.seatless }
 
-// apply asks the host to call Kind.Admit. done is called in a later event, unless
+// apply asks the host to call the admit function. done is called in a later event, unless
 // the application is withdrawn or the instance ends first.
 func (q *Queue) apply(who rooms.Applicant, done func(result []byte, err error)) (*Application, *wire.Error) {
 	if len(q.waiting) >= maxApplications {
@@ -76,7 +76,7 @@ func (q *Queue) apply(who rooms.Applicant, done func(result []byte, err error)) 
 	}
 	who.Room, who.Data = string(q.id), bytes.Clone(who.Data)
 	who.Claims, who.Address, who.Guest = peer.CutClient(bytes.Clone(who.Claims))
-	app := &Application{admit: q.kind.Admit, who: who, done: done}
+	app := &Application{admit: FuncOf(q.kind), who: who, done: done}
 	q.waiting, q.fresh = append(q.waiting, app), append(q.fresh, app)
 	return app, nil
 }
@@ -134,7 +134,7 @@ func (q *Queue) Flush() {
 
 var errLater = &wire.Error{Code: wire.CodeUnavailable, RetryMS: retryMS, Text: "the room cannot check the player now"}
 
-// refusal converts an error of Kind.Admit for the client, and logs it unless it
+// refusal converts an error of the admit function for the client, and logs it unless it
 // is a refusal.
 func (q *Queue) refusal(user string, err error) *wire.Error {
 	if refusal, ok := errors.AsType[*rooms.Refusal](err); ok {

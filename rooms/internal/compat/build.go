@@ -60,18 +60,8 @@ func Describe(name string, since time.Time, kinds []rooms.Kind) *Build {
 }
 
 func routesOf(k rooms.Kind) routes {
-	rs, raw, handler := routes{}, reflect.TypeFor[[]byte](), newHandler(k)
-	rs.add(Join, "", raw)
-	if _, ok := handler.(rooms.Configurer); ok {
-		rs.add(Settings, "", raw)
-	}
-	if _, ok := handler.(rooms.Receiver); ok {
-		rs.add(Message, "", raw)
-	}
-	if _, ok := handler.(rooms.Replied); ok {
-		rs.add(Sent, "", raw)
-		rs.add(Reply, "", raw)
-	}
+	rs := routes{}
+	rs.add(Join, "", reflect.TypeFor[[]byte]())
 	for _, r := range k.Routes {
 		r := route.Route(r)
 		switch in, out := r.Types(); r.Role() {
@@ -88,12 +78,6 @@ func routesOf(k rooms.Kind) routes {
 		}
 	}
 	return rs
-}
-
-// newHandler returns nil if New panics, which is reported when a room starts.
-func newHandler(k rooms.Kind) rooms.Handler {
-	defer func() { _ = recover() }()
-	return k.New()
 }
 
 // readerFor returns the route that reads p. A lookup has none for its reply, so without Into

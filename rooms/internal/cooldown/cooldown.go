@@ -32,7 +32,7 @@ const (
 // Key identifies a sender and a route by their hashes. It is part of the format of a room's note.
 type Key struct {
 	Sender uint64 `cbor:"1,keyasint"` // the player, the other room or the backend
-	Route  uint64 `cbor:"2,keyasint"` // or the method that takes raw bytes
+	Route  uint64 `cbor:"2,keyasint"`
 }
 
 // Client identifies a sequence of input numbers.

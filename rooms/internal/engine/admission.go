@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// maxAdmitCalls limits the running calls of Kind.Admit per kind. A call that ignores its context counts until it
+	// maxAdmitCalls limits the running calls of the admit function per kind. A call that ignores its context counts until it
 	// returns.
 	maxAdmitCalls = 4096
 	// admitOvertime is how long a call may take to return its own error after the timeout.
@@ -28,7 +28,7 @@ const (
 
 var errAdmitExited = errors.New("it called runtime.Goexit")
 
-// admitter runs Kind.Admit for the rooms of a host. Its methods are safe for concurrent use.
+// admitter runs the admit function for the rooms of a host. Its methods are safe for concurrent use.
 type admitter struct {
 	lookUp  admit.LookupFunc
 	running map[string]chan struct{} // a semaphore for each kind with Admit
@@ -41,7 +41,7 @@ func newAdmitter(reg prometheus.Registerer, stats *callstats.Stats, kinds map[st
 	a := &admitter{lookUp: lookUp, running: map[string]chan struct{}{}, counts: map[string]*callstats.Counter{}}
 	var names []string
 	for name, k := range kinds {
-		if k.Admit != nil {
+		if admit.FuncOf(k) != nil {
 			a.running[name], names = make(chan struct{}, maxAdmitCalls), append(names, name)
 			a.counts[name] = stats.Counter(api.Handler{Kind: name, Name: "admit"})
 		}
@@ -105,7 +105,7 @@ func admitResult(err error) string {
 	return "failed"
 }
 
-// finishAdmission continues the join that has waited for Kind.Admit.
+// finishAdmission continues the join that has waited for the admit function.
 func (r *room) finishAdmission(now time.Time, a actor.AdmitResult) {
 	out, attach := a.Application.Join()
 	p, _ := out.(*port)

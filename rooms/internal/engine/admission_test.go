@@ -14,6 +14,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/judge"
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/admit"
 	"github.com/limpet-games/limpet/wire"
@@ -78,7 +79,7 @@ func forBouncers(t *testing.T, change func(*rooms.Kind), test func(*testing.T, *
 			synctest.Test(t, func(t *testing.T) {
 				b := &bouncer{t: t, release: make(chan struct{})}
 				defer close(b.release)
-				k := rooms.Kind{Name: "bouncer", New: func() rooms.Handler { return &bouncerRoom{b: b} }, Admit: b.admit, Durability: d, CreatedBy: rooms.Clients}
+				k := methods.Admitting(rooms.Kind{Name: "bouncer", New: func() rooms.Handler { return &bouncerRoom{b: b} }, Durability: d, CreatedBy: rooms.Clients}, b.admit)
 				if change != nil {
 					change(&k)
 				}

@@ -14,6 +14,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/testkit/memstore"
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/copies"
@@ -351,7 +352,7 @@ func TestFullCanvasSurvivesACrashAndAMigration(t *testing.T) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		var last *canvas
-		k := rooms.Kind{Name: "canvas", New: func() rooms.Handler { last = new(canvas); return last }, Durability: rooms.Checkpoint(time.Second)}
+		k := methods.Routed(rooms.Kind{Name: "canvas", New: func() rooms.Handler { last = new(canvas); return last }, Durability: rooms.Checkpoint(time.Second)})
 		const room wire.RoomID = "canvas/one"
 		mem := newMemStore()
 		var want canvasState

@@ -22,6 +22,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/health"
 	"github.com/limpet-games/limpet/internal/ops/query"
 	"github.com/limpet-games/limpet/internal/sys/metric"
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -82,7 +83,7 @@ func startWatched(t *testing.T, d rooms.Durability) *watched {
 			return ctx.Err()
 		}
 	})
-	cfg := testConfig(store, "a#1", []rooms.Kind{{Name: "reef", TickRate: 20, Durability: d, New: func() rooms.Handler { return &dawdler{} }}})
+	cfg := testConfig(store, "a#1", []rooms.Kind{methods.Routed(rooms.Kind{Name: "reef", TickRate: 20, Durability: d, New: func() rooms.Handler { return &dawdler{} }})})
 	cfg.Metrics, cfg.History, cfg.CheckpointBytes = w.metrics, w.events, 1<<20
 	w.node = startWith(t, v, cfg)
 	for i := range 3 {

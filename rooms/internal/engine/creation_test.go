@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/lease"
 	"github.com/limpet-games/limpet/snapshot"
@@ -39,7 +40,7 @@ func (d *door) Join(_ rooms.Room, m rooms.Member, _ []byte) error {
 }
 
 func doorKind(d rooms.Durability) rooms.Kind {
-	return rooms.Kind{Name: "door", New: func() rooms.Handler { return &door{} }, Durability: d}
+	return methods.Routed(rooms.Kind{Name: "door", New: func() rooms.Handler { return &door{} }, Durability: d})
 }
 
 const doorRoom = "door/a"

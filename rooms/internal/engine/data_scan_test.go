@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -18,7 +19,7 @@ func TestScanRestsBetweenRooms(t *testing.T) {
 		const count, perRoom, scanTime = 110, 20 * time.Millisecond, time.Second // more rooms than one call lists
 		var scanning atomic.Bool
 		var worked time.Time
-		h := startLinked(t, newMemStore(), "a#1", rooms.Kind{Name: "slow", Durability: rooms.Checkpoint(time.Second), New: func() rooms.Handler {
+		h := startLinked(t, newMemStore(), "a#1", methods.Routed(rooms.Kind{Name: "slow", Durability: rooms.Checkpoint(time.Second), New: func() rooms.Handler {
 			if scanning.Load() {
 				if time.Since(worked) == 0 {
 					t.Error("a room was read directly after another")
@@ -27,7 +28,7 @@ func TestScanRestsBetweenRooms(t *testing.T) {
 				worked = time.Now()
 			}
 			return &tally{}
-		}})
+		}}))
 		for n := range count {
 			activate(t, h.Host, wire.Room("slow", fmt.Sprint(n)), wire.ModeJoinOrCreate, 0)
 		}

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -59,12 +60,12 @@ type tickingEasel struct{ *easel }
 func (tickingEasel) Tick(r rooms.Room, _ time.Duration) { r.All().Ephemeral([]byte("tick")) }
 
 func easelKind(ticks bool, left *atomic.Int32) rooms.Kind {
-	return rooms.Kind{Name: "easel", Grace: 2 * time.Second, New: func() rooms.Handler {
+	return methods.Routed(rooms.Kind{Name: "easel", Grace: 2 * time.Second, New: func() rooms.Handler {
 		if ticks {
 			return tickingEasel{&easel{left: left}}
 		}
 		return &easel{left: left}
-	}}
+	}})
 }
 
 // shown counts the messages with a payload.

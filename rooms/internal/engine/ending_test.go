@@ -321,7 +321,7 @@ func TestShutdownGivesUpOnAStuckRoom(t *testing.T) {
 	v := newView(newMemStore())
 	cfg := testConfig(v, "a#1", []rooms.Kind{k})
 	cfg.SaveTimeout = 10 * time.Millisecond
-	h, err := New(cfg)
+	h, err := newRouted(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}

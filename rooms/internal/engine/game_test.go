@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 )
 
@@ -61,15 +62,15 @@ func (g *ticking) Tick(r rooms.Room, _ time.Duration) {
 }
 
 func tallyKind() rooms.Kind {
-	return rooms.Kind{Name: "tally", New: func() rooms.Handler { return &tally{} },
-		Durability: rooms.Checkpoint(100 * time.Millisecond)}
+	return methods.Routed(rooms.Kind{Name: "tally", New: func() rooms.Handler { return &tally{} },
+		Durability: rooms.Checkpoint(100 * time.Millisecond)})
 }
 
 func tickingKind() rooms.Kind {
-	return rooms.Kind{Name: "ticking", New: func() rooms.Handler { return &ticking{} },
-		Durability: rooms.Checkpoint(100 * time.Millisecond)}
+	return methods.Routed(rooms.Kind{Name: "ticking", New: func() rooms.Handler { return &ticking{} },
+		Durability: rooms.Checkpoint(100 * time.Millisecond)})
 }
 
 func fleetingKind() rooms.Kind {
-	return rooms.Kind{Name: "fleeting", New: func() rooms.Handler { return &tally{} }, Durability: rooms.None()}
+	return methods.Routed(rooms.Kind{Name: "fleeting", New: func() rooms.Handler { return &tally{} }, Durability: rooms.None()})
 }

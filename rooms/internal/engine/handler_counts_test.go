@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -38,10 +39,10 @@ func TestHandlersAreCountedByType(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		v := newView(newMemStore())
 		n := startWith(t, v, testConfig(v, "a#1", []rooms.Kind{{
-			Name: "reef", Durability: rooms.Journal(), New: func() rooms.Handler { return &tally{} },
+			Name: "reef", Durability: rooms.Journal(), New: func() rooms.Handler { return rooms.Base{} },
 			Routes: []rooms.Route{
-				rooms.OnInput(func(_ *tally, _ rooms.Room, _ rooms.Member, in Walk) error { return resultOf(in.Result) }),
-				rooms.OnRequest(func(_ *tally, _ rooms.Room, _ rooms.Member, in Trade) (int, error) { return 0, resultOf(in.Result) }),
+				rooms.OnInput(func(_ rooms.Base, _ rooms.Room, _ rooms.Member, in Walk) error { return resultOf(in.Result) }),
+				rooms.OnRequest(func(_ rooms.Base, _ rooms.Room, _ rooms.Member, in Trade) (int, error) { return 0, resultOf(in.Result) }),
 			},
 		}}))
 		_, p, _ := joined(t, n, "reef/a")
@@ -79,7 +80,7 @@ func TestHandlerTimesAreExportedFromTheStart(t *testing.T) {
 	for want, handler := range map[string]rooms.Handler{"tick": &slowTicker{}, otherMethods: &slowLeaver{}} {
 		synctest.Test(t, func(t *testing.T) {
 			v := newView(newMemStore())
-			n := startWith(t, v, testConfig(v, "a#1", []rooms.Kind{{Name: "reef", New: func() rooms.Handler { return handler }}}))
+			n := startWith(t, v, testConfig(v, "a#1", []rooms.Kind{methods.Routed(rooms.Kind{Name: "reef", New: func() rooms.Handler { return handler }})}))
 			before := testutil.CollectAndCount(n.Calls)
 			l, p, _ := joined(t, n, "reef/a")
 			l.send(peer.KindLeave, peer.AppendLeave(nil, p.who, 1))

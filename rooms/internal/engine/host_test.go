@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 	"runtime/debug"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/link"
 	"github.com/limpet-games/limpet/internal/testkit/localnet"
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/snapshot"
@@ -53,7 +55,7 @@ func start(t *testing.T, mem *memStore, name directory.NodeID, kinds ...rooms.Ki
 
 func startWith(t *testing.T, v *view, cfg Config) *node {
 	t.Helper()
-	h, err := New(cfg)
+	h, err := newRouted(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -115,7 +117,7 @@ func startLinkedWith(t *testing.T, mem *memStore, name directory.NodeID, change 
 	cfg.Mesh = mesh
 	cfg.SaveTimeout = 100 * time.Millisecond
 	change(&cfg)
-	h, err := New(cfg)
+	h, err := newRouted(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -155,4 +157,13 @@ func wantCode(t *testing.T, h *Host, room wire.RoomID, mode wire.Mode, want wire
 	if _, err := h.Activate(ctx, room, mode, 0); err == nil || wire.CodeOf(err).Code != want {
 		t.Fatalf("activate %s: %v, want %v", room, err, want)
 	}
+}
+
+// newRouted is New, for handlers that package methods gives their routes.
+func newRouted(cfg Config) (*Host, error) {
+	cfg.Kinds = slices.Clone(cfg.Kinds)
+	for i, k := range cfg.Kinds {
+		cfg.Kinds[i] = methods.Routed(k)
+	}
+	return New(cfg)
 }

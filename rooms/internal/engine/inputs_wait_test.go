@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -58,8 +59,8 @@ func (g *reticent) last(t *testing.T, n int) (taken, tick time.Time) {
 func TestInputsWaitForTicksOfARoomThatSpeaksOnTicksAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		game := &reticent{}
-		h := start(t, newMemStore(), "a#1", rooms.Kind{Name: "reticent", Durability: rooms.None(),
-			New: func() rooms.Handler { return game }})
+		h := start(t, newMemStore(), "a#1", methods.Routed(rooms.Kind{Name: "reticent", Durability: rooms.None(),
+			New: func() rooms.Handler { return game }}))
 		_, p, _ := joined(t, h, "reticent/one")
 		time.Sleep(time.Second)
 		send := func(n wire.Input, what string, wait time.Duration) (taken, tick time.Time, sent time.Time) {

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/snapshot"
@@ -32,7 +33,7 @@ func TestLongJournalOfACrashedHostBecomesACheckpointUnasked(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			const id = "thinker/one"
 			mem := newMemStore()
-			k := must(rooms.Kind{Name: "thinker", New: func() rooms.Handler { return new(thinker) }, Durability: rooms.Journal()}.Checked())
+			k := must(methods.Routed(rooms.Kind{Name: "thinker", New: func() rooms.Handler { return new(thinker) }, Durability: rooms.Journal()}).Checked())
 			store := newView(mem)
 			c := must(store.Claim(t.Context(), []snapshot.ClaimRequest{{Room: id, Mode: wire.ModeCreate, Holder: "dead#1/1", Nonce: 1}}))[0].Claim
 			a := must(actor.New(actor.Config{Kind: &k, Room: id, Incarnation: c.Incarnation, Epoch: c.Epoch, Build: build}, time.Now()))
@@ -84,11 +85,11 @@ func (h *heavyRoom) State() any { return &h.state }
 func TestEventsShareAnExpensiveResult(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var encoded atomic.Int32
-		a := startLinked(t, newMemStore(), "a#1", rooms.Kind{Name: "heavy", Durability: rooms.Journal(), New: func() rooms.Handler {
+		a := startLinked(t, newMemStore(), "a#1", methods.Routed(rooms.Kind{Name: "heavy", Durability: rooms.Journal(), New: func() rooms.Handler {
 			h := new(heavyRoom)
 			h.state.Heavy.encoded = &encoded
 			return h
-		}})
+		}}))
 		activate(t, a.Host, "heavy/one", wire.ModeJoinOrCreate, 0)
 		g := dialGateway(t, "g#1", "a#1", a.addr)
 		p := newPlayer(g, g.ear, "heavy/one", 7, 100)

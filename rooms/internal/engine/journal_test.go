@@ -10,6 +10,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/testkit/memstore"
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -46,7 +47,7 @@ func (b *broker) chain(r rooms.Room, m rooms.Member) {
 }
 
 func brokerKind(d rooms.Durability) rooms.Kind {
-	return rooms.Kind{Name: "broker", New: func() rooms.Handler { return &broker{} }, Durability: d}
+	return methods.Routed(rooms.Kind{Name: "broker", New: func() rooms.Handler { return &broker{} }, Durability: d})
 }
 
 func TestJournaledRoomGoesOnWhereItWas(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/lease"
@@ -39,7 +40,7 @@ func (a *hall) Command(r rooms.Room, data []byte) ([]byte, error) {
 }
 
 func askedKind(d rooms.Durability) rooms.Kind {
-	return rooms.Kind{Name: "asked", New: func() rooms.Handler { return &hall{} }, Durability: d, CreatedBy: rooms.Clients}
+	return methods.Routed(rooms.Kind{Name: "asked", New: func() rooms.Handler { return &hall{} }, Durability: d, CreatedBy: rooms.Clients})
 }
 
 // TestSettingsAreStoredFirst: whoever hears of a room can rely on its settings, whatever becomes of its host. A refused

@@ -86,7 +86,7 @@ const (
 	evTransferred // result of a transfer to another room
 	evTargetFound // result of a target request
 	evPacket      // from another room
-	evAdmitted    // result of Kind.Admit
+	evAdmitted    // result of the admit function
 	evRollCall    // result of a roll call
 	evAges        // of the inputs that a client resends
 	eventKinds

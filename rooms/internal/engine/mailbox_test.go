@@ -8,6 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -151,8 +152,8 @@ type inputPath struct {
 
 func newInputPath(tb testing.TB) *inputPath {
 	tb.Helper()
-	k := rooms.Kind{Name: "silent", New: func() rooms.Handler { return &silent{} }, Durability: rooms.None()}
-	h, err := New(testConfig(newView(newMemStore()), "a#1", []rooms.Kind{k}))
+	k := methods.Routed(rooms.Kind{Name: "silent", New: func() rooms.Handler { return &silent{} }, Durability: rooms.None()})
+	h, err := newRouted(testConfig(newView(newMemStore()), "a#1", []rooms.Kind{k}))
 	if err != nil {
 		tb.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/saving"
 	"github.com/limpet-games/limpet/wire"
@@ -37,11 +38,11 @@ func TestRoomsShareTicksOnlyIfTheyAreCheap(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var games []*reticent
 			made := make(chan *reticent, 100)
-			h := start(t, newMemStore(), "a#1", rooms.Kind{Name: "reticent", Durability: rooms.None(), New: func() rooms.Handler {
+			h := start(t, newMemStore(), "a#1", methods.Routed(rooms.Kind{Name: "reticent", Durability: rooms.None(), New: func() rooms.Handler {
 				g := &reticent{}
 				made <- g
 				return laborious{g, work}
-			}})
+			}}))
 			for i := range 15 {
 				joined(t, h, wire.RoomID(fmt.Sprint("reticent/", i)))
 			}
@@ -91,7 +92,7 @@ func (*saveStamp) UnmarshalBinary([]byte) error { return nil }
 func TestCheapRoomSavesWithATick(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		game := &saveWatcher{&reticent{}, make(saveStamp, 100)}
-		h := start(t, newMemStore(), "a#1", rooms.Kind{Name: "reticent", New: func() rooms.Handler { return game }})
+		h := start(t, newMemStore(), "a#1", methods.Routed(rooms.Kind{Name: "reticent", New: func() rooms.Handler { return game }}))
 		joined(t, h, "reticent/one")
 		time.Sleep(3 * time.Second)
 		for len(game.Stamp) > 0 {
@@ -141,7 +142,7 @@ func (g clockedGateway) deadline() (d peer.Deadline, ok bool) {
 func TestRoomSendsDeadlinesWhileInputsCanWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		game := &reticent{}
-		h := start(t, newMemStore(), "a#1", rooms.Kind{Name: "reticent", Durability: rooms.None(), New: func() rooms.Handler { return game }})
+		h := start(t, newMemStore(), "a#1", methods.Routed(rooms.Kind{Name: "reticent", Durability: rooms.None(), New: func() rooms.Handler { return game }}))
 		l, p, at := joined(t, h, "reticent/one")
 		g := clockedGateway{l, time.Now().Add(-time.Hour - 7*time.Millisecond)}
 		want := func(when string, on bool) {
@@ -202,7 +203,7 @@ func TestSomeKindsNeedTheirInputsImmediately(t *testing.T) {
 
 func TestCostlyRoomGetsBatchesToo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k := rooms.Kind{Name: "reticent", Durability: rooms.None(), New: func() rooms.Handler { return laborious{&reticent{}, 3 * time.Millisecond} }}
+		k := methods.Routed(rooms.Kind{Name: "reticent", Durability: rooms.None(), New: func() rooms.Handler { return laborious{&reticent{}, 3 * time.Millisecond} }})
 		l, _, _ := joined(t, start(t, newMemStore(), "a#1", k), "reticent/one")
 		g := clockedGateway{l, time.Now()}
 		g.run(3*time.Second, 0)
@@ -215,7 +216,7 @@ func TestCostlyRoomGetsBatchesToo(t *testing.T) {
 func TestBusyJournaledRoomTakesInputsOncePerTick(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		game := &savedReticent{}
-		h := start(t, newMemStore(), "a#1", rooms.Kind{Name: "reticent", Durability: rooms.Journal(), New: func() rooms.Handler { return game }})
+		h := start(t, newMemStore(), "a#1", methods.Routed(rooms.Kind{Name: "reticent", Durability: rooms.Journal(), New: func() rooms.Handler { return game }}))
 		_, p, _ := joined(t, h, "reticent/one")
 		var sent wire.Input
 		// batches returns in how many steps the room handles n inputs.

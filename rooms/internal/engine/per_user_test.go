@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -14,7 +15,7 @@ import (
 // An older gateway neither checks the user nor knows that the kind has no matchmaking.
 func TestUsersRoomBehindAnOlderGateway(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k := rooms.Kind{Name: "door", New: func() rooms.Handler { return &tally{} }, PerUser: true, Durability: rooms.Checkpoint(time.Second)}
+		k := methods.Routed(rooms.Kind{Name: "door", New: func() rooms.Handler { return &tally{} }, PerUser: true, Durability: rooms.Checkpoint(time.Second)})
 		h := start(t, newMemStore(), "a#1", k)
 		if _, err := h.Create(t.Context(), "door/random", 0, directory.Made{By: "b#1"}); err != errNoMatchmaking {
 			t.Errorf("matchmaking creates a room: %v", err)

@@ -151,9 +151,9 @@ func (g *verbose) Tick(r rooms.Room, _ time.Duration) {
 	for i, err := range []error{
 		rooms.Send(r, "tally/two", data), rooms.Send(r, text, []byte("hello")), rooms.RunTask(r, text, data),
 		rooms.Respond(r, "1", data, nil), rooms.Transfer(r, rooms.To{Kind: "tally", Name: text}, m),
-		rooms.Transfer(r, rooms.To{Kind: "tally", Settings: data}, m),
+		rooms.Transfer(r, rooms.To{Kind: "tally", Configure: data}, m),
 		rooms.Transfer(r, rooms.To{Kind: "tally", Labels: map[string]string{"players": text}}, m),
-		rooms.Transfer(r, rooms.To{Kind: "tally", Data: func(rooms.Member) []byte { return data }}, m),
+		rooms.Transfer(r, rooms.To{Kind: "tally", Join: func(rooms.Member) any { return data }}, m),
 	} {
 		if err == nil {
 			g.t.Errorf("call %d has returned no error", i)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/snapshot"
@@ -118,7 +119,7 @@ func (*alarmClock) Timer(_ rooms.Room, name string) {
 func TestOverdueTimerThatPanicsIsLeftOut(t *testing.T) {
 	for _, d := range []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()} {
 		synctest.Test(t, func(t *testing.T) {
-			k := rooms.Kind{Name: "alarm", New: func() rooms.Handler { return &alarmClock{} }, Durability: d}
+			k := methods.Routed(rooms.Kind{Name: "alarm", New: func() rooms.Handler { return &alarmClock{} }, Durability: d})
 			mem := newMemStore()
 			a := start(t, mem, "a#1", k)
 			_, p, first := joined(t, a, "alarm/one")
@@ -169,9 +170,9 @@ func TestAnotherBuildMakesTheCallsThatKeptFailing(t *testing.T) {
 					}
 				}
 			}
-			k := rooms.Kind{Name: "beat", Durability: rooms.Checkpoint(time.Second), EmptyAfter: time.Hour, New: func() rooms.Handler {
+			k := methods.Routed(rooms.Kind{Name: "beat", Durability: rooms.Checkpoint(time.Second), EmptyAfter: time.Hour, New: func() rooms.Handler {
 				return &metronome{beat: count(&beats), measure: count(&measures)}
-			}}
+			}})
 			v := newView(mem)
 			cfg := testConfig(v, directory.NodeID(fmt.Sprint("a#", i+1)), []rooms.Kind{k})
 			cfg.build = c.build

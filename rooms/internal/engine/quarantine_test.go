@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -22,7 +23,7 @@ func TestLeaveThatFailsIsLeftOut(t *testing.T) {
 	for name, durability := range map[string]rooms.Durability{"checkpoint": rooms.Checkpoint(100 * time.Millisecond), "journal": rooms.Journal()} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				k := rooms.Kind{Name: "tally", New: func() rooms.Handler { return &clumsy{} }, Durability: durability, Grace: 2 * time.Second}
+				k := methods.Routed(rooms.Kind{Name: "tally", New: func() rooms.Handler { return &clumsy{} }, Durability: durability, Grace: 2 * time.Second})
 				mem := newMemStore()
 				a := start(t, mem, "a#1", k)
 				l, p, first := joined(t, a, "tally/one")
@@ -64,7 +65,7 @@ func (*jinxed) Tick(r rooms.Room, _ time.Duration) {
 func TestTickThatKeepsPanickingCostsOnlyItsRoom(t *testing.T) {
 	for _, d := range []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()} {
 		synctest.Test(t, func(t *testing.T) {
-			h := start(t, newMemStore(), "a#1", rooms.Kind{Name: "tally", New: func() rooms.Handler { return &jinxed{} }, Durability: d})
+			h := start(t, newMemStore(), "a#1", methods.Routed(rooms.Kind{Name: "tally", New: func() rooms.Handler { return &jinxed{} }, Durability: d}))
 			const broken = 2 * kindRooms
 			for i := range broken {
 				id := wire.RoomID(fmt.Sprint("tally/r", i))

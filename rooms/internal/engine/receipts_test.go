@@ -15,6 +15,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/testkit/memstore"
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/wire"
@@ -67,9 +68,9 @@ func inBankCluster(t *testing.T, kinds map[string]rooms.Durability, test func(*t
 	for name, d := range kinds {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				test(t, &bankCluster{t: t, store: memstore.New(), kind: rooms.Kind{
+				test(t, &bankCluster{t: t, store: memstore.New(), kind: methods.Routed(rooms.Kind{
 					Name: "bank", New: func() rooms.Handler { return &bank{} }, Durability: d, EmptyAfter: time.Hour,
-				}})
+				})})
 			})
 		})
 	}
@@ -96,7 +97,7 @@ func (c *bankCluster) start() *bankHost {
 	})
 	c.hosts++
 	var err error
-	if h.Host, err = New(testConfig(conn, directory.NodeID(fmt.Sprintf("h%d#1", c.hosts)), []rooms.Kind{c.kind})); err != nil {
+	if h.Host, err = newRouted(testConfig(conn, directory.NodeID(fmt.Sprintf("h%d#1", c.hosts)), []rooms.Kind{c.kind})); err != nil {
 		c.t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())

@@ -14,6 +14,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/testkit/memstore"
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -66,10 +67,10 @@ func forDurableKinds(t *testing.T, test func(*testing.T, *taskCluster)) {
 
 func newTaskCluster(t *testing.T, d rooms.Durability) *taskCluster {
 	service := &backend{taken: map[string]string{}}
-	return &taskCluster{t: t, store: memstore.New(), service: service, kind: rooms.Kind{
+	return &taskCluster{t: t, store: memstore.New(), service: service, kind: methods.Routed(rooms.Kind{
 		Name: "tally", New: func() rooms.Handler { return &reporter{} }, Durability: d, CreatedBy: rooms.Clients | rooms.Rooms,
 		Grace: 100 * time.Millisecond, EmptyAfter: 100 * time.Millisecond, Tasks: map[string]rooms.TaskFunc{"report": service.take},
-	}}
+	})}
 }
 
 func (c *taskCluster) start(name directory.NodeID, changes ...func(*Config)) *taskHost {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -29,7 +30,7 @@ func (s *memStore) has(id wire.RoomID) bool {
 func TestUnusedRoomsEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem := newMemStore()
-		h := start(t, mem, "a#1", keptKind(), fleetingKind(), rooms.Kind{Name: "kept", New: tallyKind().New})
+		h := start(t, mem, "a#1", keptKind(), fleetingKind(), methods.Routed(rooms.Kind{Name: "kept", New: tallyKind().New}))
 		for _, id := range []wire.RoomID{"tally/left", "tally/again", "kept/left"} {
 			createForBackend(t, h.Host, id)
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/query"
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -24,8 +25,8 @@ func (g *measured) Measure(r rooms.Room, set func(string, float64)) {
 }
 
 func measuredKind() rooms.Kind {
-	return rooms.Kind{Name: "measured", New: func() rooms.Handler { return &measured{} },
-		Durability: rooms.Checkpoint(100 * time.Millisecond)}
+	return methods.Routed(rooms.Kind{Name: "measured", New: func() rooms.Handler { return &measured{} },
+		Durability: rooms.Checkpoint(100 * time.Millisecond)})
 }
 
 func scanTable(t *testing.T, h *Host, text string) string {

@@ -32,7 +32,7 @@ func (r *room) offerSeat(now time.Time, p *port, a *peer.Attach) bool {
 }
 
 // checkSeat returns an error if a join cannot have a seat. It clears peer.SeatExisting if an earlier attempt of the join
-// has got half way: it has created the room, has a reservation, or waits for Kind.Admit.
+// has got half way: it has created the room, has a reservation, or waits for the admit function.
 func (r *room) checkSeat(now time.Time, a *peer.Attach) *wire.Error {
 	founds := a.Seat.Has(peer.SeatFounder)
 	if a.Seat.Has(peer.SeatExisting) {

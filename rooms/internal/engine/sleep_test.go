@@ -14,6 +14,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/cluster/history"
 	"github.com/limpet-games/limpet/internal/sys/timer"
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -125,8 +126,8 @@ func (g *napper) Timer(r rooms.Room, name string) { r.All().Send([]byte(name)) }
 
 func TestSleepingRoomKeepsItsTimers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := start(t, newMemStore(), "a#1", rooms.Kind{Name: "napper", Durability: rooms.None(),
-			New: func() rooms.Handler { return &napper{} }})
+		h := start(t, newMemStore(), "a#1", methods.Routed(rooms.Kind{Name: "napper", Durability: rooms.None(),
+			New: func() rooms.Handler { return &napper{} }}))
 		var samples atomic.Int64
 		h.metrics.kinds["napper"].lateness = prometheus.ObserverFunc(func(float64) { samples.Add(1) })
 		l, p, _ := joined(t, h, "napper/one")
@@ -173,8 +174,8 @@ func TestTimerOfARoomThatMayNotSleepRingsOnlyWhenDue(t *testing.T) {
 // A timer can fire while a step sets it again.
 func TestEarlyRingLosesNoDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := start(t, newMemStore(), "a#1", rooms.Kind{Name: "napper", Durability: rooms.None(),
-			New: func() rooms.Handler { return &napper{} }})
+		h := start(t, newMemStore(), "a#1", methods.Routed(rooms.Kind{Name: "napper", Durability: rooms.None(),
+			New: func() rooms.Handler { return &napper{} }}))
 		l, p, _ := joined(t, h, "napper/one")
 		for i, d := range []time.Duration{time.Minute, shortPause} {
 			l.forget()

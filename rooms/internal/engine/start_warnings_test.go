@@ -6,6 +6,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 )
 
@@ -19,10 +20,10 @@ func (l *leaky) Shared() rooms.View { return &l.table }
 
 func TestWarningsAtStart(t *testing.T) {
 	var log strings.Builder
-	k := rooms.Kind{Name: "leaky", New: func() rooms.Handler { return &leaky{} }}
+	k := methods.Routed(rooms.Kind{Name: "leaky", New: func() rooms.Handler { return &leaky{} }})
 	cfg := testConfig(newView(newMemStore()), "a#1", []rooms.Kind{k})
 	cfg.Log = zerolog.New(&log)
-	if _, err := New(cfg); err != nil {
+	if _, err := newRouted(cfg); err != nil {
 		t.Fatal(err)
 	}
 	if got := log.String(); !strings.Contains(got, "looks private: struct.Password") {

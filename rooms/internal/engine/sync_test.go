@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 	"github.com/limpet-games/limpet/wire/peer"
@@ -44,7 +45,7 @@ func TestLargeSyncIsMarkedAndBounded(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				h := start(t, newMemStore(), "a#1", rooms.Kind{Name: "atlas", New: func() rooms.Handler { return &atlas{} }})
+				h := start(t, newMemStore(), "a#1", methods.Routed(rooms.Kind{Name: "atlas", New: func() rooms.Handler { return &atlas{} }}))
 				activate(t, h.Host, "atlas/a", wire.ModeCreate, 0)
 				l := newPipe(h.Host)
 				p := newPlayer(l, l.ear, "atlas/a", 1, 1)

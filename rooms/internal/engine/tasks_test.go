@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/task"
@@ -82,8 +83,8 @@ func TestTasksOutliveHostsAndRooms(t *testing.T) {
 
 func testTasks(t *testing.T, d rooms.Durability) {
 	b := &backend{taken: map[string]string{}}
-	kind := rooms.Kind{Name: "tally", New: func() rooms.Handler { return &reporter{} }, Durability: d,
-		Tasks: map[string]rooms.TaskFunc{"report": b.take}}
+	kind := methods.Routed(rooms.Kind{Name: "tally", New: func() rooms.Handler { return &reporter{} }, Durability: d,
+		Tasks: map[string]rooms.TaskFunc{"report": b.take}})
 	mem := newMemStore()
 	h := start(t, mem, "a#1", kind)
 	l, p, _ := joined(t, h, "tally/one")
@@ -131,10 +132,10 @@ func TestTaskEndsWhileItsRoomCloses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var runs atomic.Int32
 		finish := make(chan struct{})
-		h := start(t, newMemStore(), "a#1", rooms.Kind{Name: "tally", New: func() rooms.Handler { return &reporter{} },
+		h := start(t, newMemStore(), "a#1", methods.Routed(rooms.Kind{Name: "tally", New: func() rooms.Handler { return &reporter{} },
 			Durability: rooms.Checkpoint(time.Second), Tasks: map[string]rooms.TaskFunc{
 				"report": func(context.Context, rooms.Task) ([]byte, error) { runs.Add(1); <-finish; return nil, nil },
-			}})
+			}}))
 		_, p, _ := joined(t, h, "tally/one")
 		p.input(1, "report 1")
 		until(t, "the task runs", func() bool { return runs.Load() == 1 })
@@ -159,8 +160,8 @@ func TestTaskEndsWhileItsRoomCloses(t *testing.T) {
 func TestStoreReturnsWhileTasksWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &backend{taken: map[string]string{}, away: true}
-		kind := rooms.Kind{Name: "tally", New: func() rooms.Handler { return &reporter{} }, Durability: rooms.Checkpoint(time.Second),
-			Tasks: map[string]rooms.TaskFunc{"report": b.take}}
+		kind := methods.Routed(rooms.Kind{Name: "tally", New: func() rooms.Handler { return &reporter{} }, Durability: rooms.Checkpoint(time.Second),
+			Tasks: map[string]rooms.TaskFunc{"report": b.take}})
 		mem := newMemStore()
 		h, other := start(t, mem, "a#1", kind), start(t, mem, "b#1", kind)
 		_, p, _ := joined(t, h, "tally/one")
@@ -192,13 +193,13 @@ func TestTasksOfOneFunctionAreBounded(t *testing.T) {
 			running += n
 			most = max(most, running)
 		}
-		kind := rooms.Kind{Name: "tally", New: func() rooms.Handler { return &reporter{} }, Durability: rooms.None(),
+		kind := methods.Routed(rooms.Kind{Name: "tally", New: func() rooms.Handler { return &reporter{} }, Durability: rooms.None(),
 			Tasks: map[string]rooms.TaskFunc{"report": func(ctx context.Context, _ rooms.Task) ([]byte, error) {
 				count(1)
 				defer count(-1)
 				<-ctx.Done() // as a service that does not answer
 				return nil, ctx.Err()
-			}}}
+			}}})
 		checked, err := kind.Checked()
 		if err != nil {
 			t.Fatal(err)

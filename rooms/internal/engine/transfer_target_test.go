@@ -29,7 +29,7 @@ func (g *ferry) Command(r rooms.Room, data []byte) ([]byte, error) {
 	if name == "log" {
 		return g.messenger.Command(r, data)
 	}
-	to := rooms.To{Kind: r.Kind(), Name: name, Find: name == "", Existing: cargo == "existing", Data: func(rooms.Member) []byte { return []byte(cargo) }}
+	to := rooms.To{Kind: r.Kind(), Name: name, Find: name == "", Existing: cargo == "existing", Join: func(rooms.Member) any { return []byte(cargo) }}
 	err := rooms.Transfer(r, to, slices.Collect(r.Members)...)
 	if strings.HasSuffix(cargo, "close") {
 		r.Close("done")

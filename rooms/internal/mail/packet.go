@@ -46,7 +46,7 @@ const (
 	Refused                   // the handler returned a *rooms.Refusal; Data is its text
 	Failed                    // Data is the text of any other error
 	NoRoom                    // the target does not exist, or has closed
-	Unavailable               // Kind.Admit has failed for a transfer, and may succeed later; Data is the text
+	Unavailable               // the admit function has failed for a transfer, and may succeed later; Data is the text
 	Full                      // the target of a transfer lacks seats
 	Locked                    // the target of a transfer is locked
 	RefusedMember             // like Refused, for one member of a transfer; Data is its ID (u64) and the text

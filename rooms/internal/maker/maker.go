@@ -19,8 +19,8 @@ const (
 	Ticket                 // a client with a ticket from before the room existed
 	Player                 // a client with settings; see rooms.OnCreate
 	Backend
-	Message  // from another room
-	Transfer // or rooms.Lead
+	Message // from another room
+	Transfer
 )
 
 // Request asks for a new room.
@@ -66,7 +66,7 @@ type Rule struct {
 	needsSettings bool
 }
 
-// RuleOf returns the rule of a kind. It calls the kind's New.
+// RuleOf returns the rule of a kind.
 func RuleOf(k *rooms.Kind) Rule {
 	r := Rule{createdBy: k.CreatedBy, global: len(k.Names) > 0, hasOnCreate: route.Has(k.Routes, route.Create)}
 	defaultsWillDo := k.OptionalSettings || k.CreatedBy&(rooms.Clients|rooms.Rooms) != 0 // neither a join nor a message has settings
@@ -82,9 +82,7 @@ func takesSettings(k *rooms.Kind) (takes bool) {
 			takes = takes || in.Kind() != reflect.Struct || in.NumField() > 0
 		}
 	}
-	defer func() { _ = recover() }() // a panic in New is reported when a room starts
-	_, configures := k.New().(rooms.Configurer)
-	return takes || configures
+	return takes
 }
 
 // ByMessage reports whether a message creates a missing room of a kind.

@@ -1,5 +1,5 @@
 // Package mistake finds the likely mistakes in a program's kinds that reflection can see. They are warnings, because
-// released programs may have them. "limpet vet" finds more, from the source.
+// a program may mean them. "limpet vet" finds more, from the source.
 package mistake
 
 import (
@@ -16,7 +16,7 @@ import (
 func Find(k rooms.Kind, all []rooms.Kind) (texts []string) {
 	defer func() { _ = recover() }() // the room reports a panic in New or State when it starts
 	h := k.New()
-	texts = append(misnamed(h), replaced(k, h)...)
+	texts = misnamed(k, h)
 	if sharesHandler(k, h) {
 		texts = append(texts, "New returns the same handler for every room, so all rooms share its data")
 	}
@@ -28,38 +28,28 @@ func Find(k rooms.Kind, all []rooms.Kind) (texts []string) {
 	return texts
 }
 
-// RejectsInputs reports whether any input to a kind's rooms is a mistake, because they take only requests.
-func RejectsInputs(k rooms.Kind) bool {
-	defer func() { _ = recover() }() // as in Find
-	return route.Has(k.Routes, route.Request) && !route.Has(k.Routes, route.Input) && inherits(k.New(), methodInput)
-}
-
 func is[T any](h rooms.Handler) bool {
 	_, ok := h.(T)
 	return ok
 }
 
 // misnamed finds the methods that have the signature of a missing callback, and a name that other servers use for it.
-func misnamed(h rooms.Handler) (texts []string) {
+func misnamed(k rooms.Kind, h rooms.Handler) (texts []string) {
 	type (
 		room   = rooms.Room
 		member = rooms.Member
 	)
-	joins, leaves := !InheritsJoin(h), !inherits(h, methodLeave)
+	leaves := !inheritsLeave(h)
 	for _, c := range []struct {
 		has, hasRight bool
 		name, right   string
 	}{
-		{is[interface {
-			OnJoin(room, member, []byte) error
-		}](h), joins, "OnJoin", "Join"},
 		{is[interface {
 			OnLeave(room, member, rooms.Reason)
 		}](h), leaves, "OnLeave", "Leave"},
 		{is[interface {
 			Left(room, member, rooms.Reason)
 		}](h), leaves, "Left", "Leave"},
-		{is[interface{ OnInput(room, member, []byte) }](h), !inherits(h, methodInput), "OnInput", "Input"},
 		{is[interface{ Update(room, time.Duration) }](h), is[rooms.Ticker](h), "Update", "Tick"},
 		{is[interface{ OnTick(room, time.Duration) }](h), is[rooms.Ticker](h), "OnTick", "Tick"},
 		{is[interface{ OnStart(room, rooms.Start) }](h), is[rooms.Starter](h), "OnStart", "Start"},
@@ -73,35 +63,19 @@ func misnamed(h rooms.Handler) (texts []string) {
 			texts = append(texts, fmt.Sprintf("rooms never call the method %s: name it %s", c.name, c.right))
 		}
 	}
-	return texts
-}
-
-// replaced finds the methods that a route replaces. The room rejects those of optional interfaces.
-func replaced(k rooms.Kind, h rooms.Handler) (texts []string) {
-	if !embedsBase(reflect.TypeOf(h)) { // it must have the methods
-		return nil
+	type joiner interface {
+		OnJoin(room, member, []byte) error
 	}
-	if route.Has(k.Routes, route.Input) && !inherits(h, methodInput) {
-		texts = append(texts, "rooms never call the method Input, because Routes has rooms.OnInput: add a route that takes a []byte")
-	}
-	if route.Has(k.Routes, route.Join) && !inherits(h, methodJoin) {
-		texts = append(texts, "rooms never call the method Join, because Routes has a function for joins")
+	if is[joiner](h) && !route.Has(k.Routes, route.Join) {
+		texts = append(texts, "rooms never call the method OnJoin: add it to Routes, with rooms.OnJoin")
 	}
 	return texts
 }
 
-// These functions pass constants to MethodByName. Otherwise the linker would keep every exported method in the program.
-func methodJoin(t reflect.Type) (reflect.Method, bool)  { return t.MethodByName("Join") }
-func methodInput(t reflect.Type) (reflect.Method, bool) { return t.MethodByName("Input") }
-func methodLeave(t reflect.Type) (reflect.Method, bool) { return t.MethodByName("Leave") }
-
-// InheritsJoin reports whether h's Join is that of rooms.Base.
-func InheritsJoin(h rooms.Handler) bool { return inherits(h, methodJoin) }
-
-// inherits reports whether h has a method from rooms.Base.
-func inherits(h rooms.Handler, method func(reflect.Type) (reflect.Method, bool)) bool {
+// inheritsLeave reports whether h's Leave is that of rooms.Base.
+func inheritsLeave(h rooms.Handler) bool {
 	t := reflect.TypeOf(h)
-	return embedsBase(t) && !declares(t, method)
+	return embedsBase(t) && !declaresLeave(t)
 }
 
 func indirect(t reflect.Type) reflect.Type {
@@ -119,13 +93,13 @@ func embedsBase(t reflect.Type) bool {
 	return has && f.Type == reflect.TypeFor[rooms.Base]()
 }
 
-// declares reports whether the source of t, or of a struct that it embeds other than rooms.Base, has a method.
-func declares(t reflect.Type, method func(reflect.Type) (reflect.Method, bool)) bool {
+// declaresLeave reports whether the source of t, or of a struct that it embeds other than rooms.Base, has that method.
+func declaresLeave(t reflect.Type) bool {
 	if t = indirect(t); t == reflect.TypeFor[rooms.Base]() || t.Kind() != reflect.Struct {
 		return false
 	}
 	for _, receiver := range []reflect.Type{t, reflect.PointerTo(t)} {
-		if m, has := method(receiver); has {
+		if m, has := receiver.MethodByName("Leave"); has { // with a constant, or the linker would keep every exported method
 			f := runtime.FuncForPC(m.Func.Pointer())
 			if file, _ := f.FileLine(f.Entry()); file != "<autogenerated>" {
 				return true
@@ -133,7 +107,7 @@ func declares(t reflect.Type, method func(reflect.Type) (reflect.Method, bool)) 
 		}
 	}
 	for f := range t.Fields() {
-		if f.Anonymous && f.Type.Kind() == reflect.Struct && declares(f.Type, method) {
+		if f.Anonymous && f.Type.Kind() == reflect.Struct && declaresLeave(f.Type) {
 			return true
 		}
 	}

@@ -15,7 +15,6 @@ type good struct {
 
 func (g *good) State() any                                         { return &g.N }
 func (g *good) press(rooms.Room, rooms.Member, Press) error        { return nil }
-func (g *good) ask(rooms.Room, rooms.Member, Press) (any, error)   { return nil, nil }
 func (g *good) credit(rooms.Room, string, Press) (int, error)      { return 0, nil }
 func (g *good) credited(rooms.Room, string, Press, float64, error) {}
 func (g *good) misread(rooms.Room, string, Press, string, error)   {}
@@ -23,17 +22,12 @@ func (g *good) misread(rooms.Room, string, Press, string, error)   {}
 type (
 	Press struct{}
 
-	onJoin    struct{ good }
-	forwards  struct{ onJoin }
-	update    struct{ good }
-	twoInputs struct{ good }
-	wrapped   struct{ twoInputs }
+	onJoin struct{ good }
+	update struct{ good }
 )
 
-func (*onJoin) OnJoin(rooms.Room, rooms.Member, []byte) error         { return nil }
-func (f *forwards) Join(r rooms.Room, m rooms.Member, b []byte) error { return f.OnJoin(r, m, b) }
-func (*update) Update(rooms.Room, time.Duration)                      {}
-func (*twoInputs) Input(rooms.Room, rooms.Member, []byte)             {}
+func (*onJoin) OnJoin(rooms.Room, rooms.Member, []byte) error { return nil }
+func (*update) Update(rooms.Room, time.Duration)              {}
 
 func kind[H any, P interface {
 	*H
@@ -49,11 +43,10 @@ func TestFind(t *testing.T) {
 		want string
 	}{
 		{kind[good](rooms.OnInput((*good).press), rooms.OnMessage((*good).credit), rooms.OnReply((*good).credited)), ""},
-		{kind[forwards](), ""},
+		{kind[onJoin](rooms.OnJoin((*onJoin).OnJoin)), ""},
 		{rooms.Kind{New: func() rooms.Handler { panic("later") }}, ""},
-		{kind[onJoin](), "OnJoin: name it Join"},
+		{kind[onJoin](), "OnJoin: add it to Routes"},
 		{kind[update](), "Update: name it Tick"},
-		{kind[wrapped](rooms.OnInput((*wrapped).press)), "never call the method Input"},
 		{rooms.Kind{New: func() rooms.Handler { return one }}, "the same handler"},
 		{kind[good](rooms.OnMessage((*good).credit), rooms.OnReply((*good).misread)), "does not fit the string"},
 	} {
@@ -61,11 +54,5 @@ func TestFind(t *testing.T) {
 		if c.want == "" && len(got) > 0 || c.want != "" && (len(got) != 1 || !strings.Contains(got[0], c.want)) {
 			t.Errorf("got %q, want %q", got, c.want)
 		}
-	}
-}
-
-func TestRejectsInputs(t *testing.T) {
-	if !RejectsInputs(kind[good](rooms.OnRequest((*good).ask))) || RejectsInputs(kind[twoInputs](rooms.OnRequest((*twoInputs).ask))) {
-		t.Error("only a kind with the Input of rooms.Base rejects inputs")
 	}
 }

@@ -48,12 +48,14 @@ func mayRepeatType(rest []byte) bool {
 const errNoType = Error(`want a JSON object with a "` + TypeField + `"`)
 
 // Decode decodes data as an In, which is a struct type or []byte. The room must have screened the data.
-func Decode[In any](data []byte) (in In, err error) {
-	if raw, ok := any(&in).(*[]byte); ok {
-		*raw = data
-		return in, nil
+func Decode[In any](data []byte) (In, error) {
+	var raw In // unlike in, it stays on the stack
+	if b, ok := any(&raw).(*[]byte); ok {
+		*b = data
+		return raw, nil
 	}
-	err = gamedata.Decode(argument(data), &in, "", nil)
+	var in In
+	err := gamedata.Decode(argument(data), &in, "", nil)
 	return in, err
 }
 
@@ -120,14 +122,17 @@ type LostResult struct{ Err error }
 func (e LostResult) Error() string { return "its result cannot be sent: " + e.Err.Error() }
 
 // Result returns what a route's function has returned as the result of its call.
-func Result(out any, err error) ([]byte, error) { return result(EncodeResult, out, err) }
+func Result[Out any](out Out, err error) ([]byte, error) { return result(EncodeResult, out, err) }
 
 // Response is Result for a player's request.
-func Response(out any, err error) ([]byte, error) { return result(EncodeResponse, out, err) }
+func Response[Out any](out Out, err error) ([]byte, error) { return result(EncodeResponse, out, err) }
 
-func result(encode func(any) ([]byte, error), out any, err error) ([]byte, error) {
+func result[Out any](encode func(any) ([]byte, error), out Out, err error) ([]byte, error) {
 	if err != nil {
 		return nil, err
+	}
+	if b, ok := any(&out).(*[]byte); ok { // without an allocation
+		return *b, nil
 	}
 	data, err := encode(out)
 	if err != nil {

@@ -46,7 +46,7 @@ func TestIntegersAreReadFromStrings(t *testing.T) {
 	if got, err := Decode[ids](data); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v", got, err)
 	}
-	if lost := New[any, ids, any](Command, nil).Unread([]byte(`{"ID":"76561198000000001"}`), ""); lost != nil {
+	if lost := New[any, ids, any](Command, nil, nil).Unread([]byte(`{"ID":"76561198000000001"}`), ""); lost != nil {
 		t.Errorf("a wide integer counts as unread: %q", lost)
 	}
 	for _, bad := range []string{`{"N":"3"}`, `{"ID":"-1"}`, `{"ID":"18446744073709551616"}`, `{"ID":"1e3"}`, `{"ID":"1,\"N\":2"}`, `{"ID":"1","More":[[]]}`} {

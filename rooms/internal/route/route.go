@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"runtime"
 	"strings"
 )
 
@@ -38,6 +39,7 @@ type Event struct {
 	Member        any    // of an input, a request or a join
 	Peer          string // the other room of a message or a reply
 	Data          []byte // for a reply, the message that was sent
+	Admitted      []byte // of a join: the result of its admit function
 	Reply         []byte
 	Err           error // of a reply
 }
@@ -50,16 +52,17 @@ type Route struct {
 	handler reflect.Type
 	in, out reflect.Type
 	call    func(Event) ([]byte, error)
-	admit   any // for Join: nil, or a value for rooms.Kind.Admit
+	f       any // the function that the game has registered
+	admit   any // for Join: nil, or an admit.Func
 }
 
-// New returns a route for values of type In to handlers of type H.
-func New[H, In, Out any](role Role, call func(Event) ([]byte, error)) Route {
+// New returns a route for values of type In to handlers of type H. call calls f.
+func New[H, In, Out any](role Role, f any, call func(Event) ([]byte, error)) Route {
 	in := reflect.TypeFor[In]()
-	return Route{role: role, name: in.Name(), handler: reflect.TypeFor[H](), in: in, out: reflect.TypeFor[Out](), call: call}
+	return Route{role: role, name: in.Name(), handler: reflect.TypeFor[H](), in: in, out: reflect.TypeFor[Out](), call: call, f: f}
 }
 
-// WithAdmit returns r with a function for rooms.Kind.Admit.
+// WithAdmit returns r with the admit function of rooms.OnAdmit.
 func (r Route) WithAdmit(f any) Route {
 	r.admit = f
 	return r
@@ -73,6 +76,11 @@ func (r Route) Role() Role { return r.role }
 
 // Raw reports whether r takes bytes: all data that names no other route's type.
 func (r Route) Raw() bool { return r.in == reflect.TypeFor[[]byte]() }
+
+// IsMethod reports whether the function that the game has registered is a method with the given name.
+func (r Route) IsMethod(name string) bool {
+	return strings.HasSuffix(runtime.FuncForPC(reflect.ValueOf(r.f).Pointer()).Name(), "."+name)
+}
 
 // Types returns the types of the function's argument and result.
 func (r Route) Types() (in, out reflect.Type) { return r.in, r.out }
@@ -89,6 +97,7 @@ type Any interface {
 		handler reflect.Type
 		in, out reflect.Type
 		call    func(Event) ([]byte, error)
+		f       any
 		admit   any
 	}
 }
@@ -157,26 +166,52 @@ func First[R Any](routes []R, role Role) (Route, bool) {
 
 // Find returns the route of the given role for data, or an Error.
 func Find[R Any](routes []R, role Role, data []byte) (Route, error) {
-	name, err := typeOf(data)
-	var raw Route
+	if r, ok := Typed(routes, role, data); ok {
+		return r, nil
+	}
+	if r, ok := Untyped(routes, role); ok {
+		return r, nil
+	}
+	switch name, err := typeOf(data); err {
+	case nil:
+		return Route{}, Error(fmt.Sprintf("unknown %s type %.*q: %s", role, maxQuoted, name, hint(routes, role, string(name))))
+	case errNoType:
+		return Route{}, Error(fmt.Sprintf("%s has no %q: %s", role, TypeField, hint(routes, role, "")))
+	default:
+		return Route{}, err
+	}
+}
+
+// Typed returns the route of the given role for the type that data names, if there is one. It
+// parses data only if the role has typed routes, and does not allocate for the output of Encode.
+func Typed[R Any](routes []R, role Role, data []byte) (Route, bool) {
+	var name []byte
 	for i := range routes {
-		switch r := Route(routes[i]); {
-		case r.role != role:
-		case r.name == "":
-			raw = r
-		case r.name == string(name):
-			return r, nil
+		r := Route(routes[i])
+		if r.role != role || r.name == "" {
+			continue
+		}
+		if name == nil {
+			var err error
+			if name, err = typeOf(data); err != nil {
+				break
+			}
+		}
+		if r.name == string(name) {
+			return r, true
 		}
 	}
-	switch {
-	case raw.call != nil:
-		return raw, nil
-	case err == nil:
-		return raw, Error(fmt.Sprintf("unknown %s type %.*q: %s", role, maxQuoted, name, hint(routes, role, string(name))))
-	case err == errNoType:
-		return raw, Error(fmt.Sprintf("%s has no %q: %s", role, TypeField, hint(routes, role, "")))
+	return Route{}, false
+}
+
+// Untyped returns the Raw route of the given role, if there is one.
+func Untyped[R Any](routes []R, role Role) (Route, bool) {
+	for i := range routes {
+		if r := Route(routes[i]); r.role == role && r.Raw() {
+			return r, true
+		}
 	}
-	return raw, err
+	return Route{}, false
 }
 
 // Reject returns the Error for data of a role that has no routes.

@@ -25,18 +25,6 @@ func Name(data []byte) string {
 // Name returns the name of the type that r takes, or "" if r is Raw.
 func (r Route) Name() string { return r.name }
 
-// Typed returns the route of the given role for the type that data names, if
-// there is one. Unlike Find, it does not allocate for the output of Encode.
-func Typed[R Any](routes []R, role Role, data []byte) (Route, bool) {
-	name, err := typeOf(data)
-	for i := 0; err == nil && i < len(routes); i++ {
-		if r := Route(routes[i]); r.role == role && r.name == string(name) {
-			return r, true
-		}
-	}
-	return Route{}, false
-}
-
 // shapes caches the result of Shape by type. Its size is limited by the
 // program's routes.
 var shapes sync.Map

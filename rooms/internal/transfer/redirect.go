@@ -34,7 +34,7 @@ type Redirect struct {
 	Members     []Member          `cbor:"3,keyasint"`           // those that have not arrived yet
 	Incarnation wire.Incarnation  `cbor:"4,keyasint,omitempty"` // as in SeatRequest
 	Epoch       wire.Epoch        `cbor:"5,keyasint,omitempty"` // of the target's latest response
-	At          int64             `cbor:"7,keyasint,omitempty"` // time of Lead, in Unix nanoseconds
+	At          int64             `cbor:"7,keyasint,omitempty"` // time of the transfer, in Unix nanoseconds
 	Departed    []LastInputs      `cbor:"8,keyasint,omitempty"`
 	Joined      bool              `cbor:"9,keyasint,omitempty"`  // it is for rooms.Transfer, and only redirects clients
 	Group       uint64            `cbor:"10,keyasint,omitempty"` // in a closed room, the group whose outcome it waits for
@@ -121,8 +121,8 @@ func (t *Redirect) AppendRefused(b []byte, w peer.Who) []byte {
 }
 
 // NewRedirect returns a redirect from the room source, without members.
-func NewRedirect(now time.Time, source wire.RoomID, to rooms.To) (*Redirect, error) {
-	t := &Redirect{Room: wire.Room(to.Kind, to.Name), Labels: maps.Clone(to.Labels), Settings: slices.Clone(to.Settings), At: now.UnixNano()}
+func NewRedirect(now time.Time, source wire.RoomID, to rooms.To, settings []byte) (*Redirect, error) {
+	t := &Redirect{Room: wire.Room(to.Kind, to.Name), Labels: maps.Clone(to.Labels), Settings: slices.Clone(settings), At: now.UnixNano()}
 	t.Spectators = to.Spectators
 	if _, err := wire.ParseRoom(string(t.Room)); err != nil {
 		return nil, err

@@ -1,5 +1,6 @@
 // Command game is the game whose data ../freeze has each release store, and which the tests run on that data. A file
-// since_N.go uses what release 0.N has added, and is left out for earlier ones.
+// since_N.go uses what release 0.N has added, and is left out for earlier ones. Releases until 0.13 call
+// methods instead of routes, which they get from testdata.
 package main
 
 import (
@@ -27,6 +28,7 @@ var (
 	libraryKinds []rooms.Kind
 	commands     = map[string]func(args []string) error{"play": play}
 	beforeHost   = func() {}
+	addRoutes    = func(*rooms.Kind) {}
 	actions      = map[string]func(*purse, rooms.Room, rooms.Member) error{
 		"coin":  (*purse).earn,
 		"fill":  (*purse).fill,
@@ -50,6 +52,7 @@ func main() {
 	all := libraryKinds
 	for name, k := range kinds {
 		k.Name, k.EmptyAfter = name, 500*time.Millisecond
+		addRoutes(k)
 		all = append(all, *k)
 	}
 	host.Main(all...)
@@ -67,10 +70,9 @@ type holdings struct {
 type purse struct{ state holdings }
 
 func (p *purse) State() any                                   { return &p.state }
-func (p *purse) Join(rooms.Room, rooms.Member, []byte) error  { return nil }
 func (p *purse) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
 
-func (p *purse) Input(r rooms.Room, m rooms.Member, input []byte) {
+func (p *purse) input(r rooms.Room, m rooms.Member, input []byte) {
 	if string(input) == "look" {
 		seen, _ := json.Marshal(p.state) // it has only integers and strings
 		m.Send(seen)

@@ -26,11 +26,6 @@ func init() {
 	}
 }
 
-func (p *purse) Receive(rooms.Room, rooms.Message) ([]byte, error) {
-	p.state.Gems++
-	return nil, nil
-}
-
 // guest takes a gateway's URL and a guest token, and prints the user's name and the token to keep.
 func guest(args []string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)

@@ -3,6 +3,7 @@ package coins
 import (
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 )
 
@@ -19,15 +20,15 @@ var (
 // KindsWith returns all kinds, with the given handlers. Empty rooms unload after the given time.
 func KindsWith(emptyAfter time.Duration, purses, tickingPurses, pots func() rooms.Handler) []rooms.Kind {
 	kinds := []rooms.Kind{
-		{Name: "purse", New: purses, Durability: rooms.Checkpoint(time.Second)},
-		{Name: "journaled-purse", New: purses},
-		{Name: "slow-purse", New: purses, Durability: rooms.Checkpoint(time.Minute)},
-		{Name: "degrading-purse", New: purses, Durability: rooms.Journal().Degrading()},
-		{Name: "ticking-purse", New: tickingPurses, Durability: rooms.Journal(), TickRate: 4},
-		{Name: "pot", New: pots, Durability: rooms.Checkpoint(time.Second)},
-		{Name: "journaled-pot", New: pots},
-		{Name: "vault", New: pots, Durability: rooms.Checkpoint(time.Second)},
-		{Name: "volatile-pot", New: pots, Durability: rooms.None()},
+		methods.Routed(rooms.Kind{Name: "purse", New: purses, Durability: rooms.Checkpoint(time.Second)}),
+		methods.Routed(rooms.Kind{Name: "journaled-purse", New: purses}),
+		methods.Routed(rooms.Kind{Name: "slow-purse", New: purses, Durability: rooms.Checkpoint(time.Minute)}),
+		methods.Routed(rooms.Kind{Name: "degrading-purse", New: purses, Durability: rooms.Journal().Degrading()}),
+		methods.Routed(rooms.Kind{Name: "ticking-purse", New: tickingPurses, Durability: rooms.Journal(), TickRate: 4}),
+		methods.Routed(rooms.Kind{Name: "pot", New: pots, Durability: rooms.Checkpoint(time.Second)}),
+		methods.Routed(rooms.Kind{Name: "journaled-pot", New: pots}),
+		methods.Routed(rooms.Kind{Name: "vault", New: pots, Durability: rooms.Checkpoint(time.Second)}),
+		methods.Routed(rooms.Kind{Name: "volatile-pot", New: pots, Durability: rooms.None()}),
 	}
 	for i := range kinds {
 		kinds[i].EmptyAfter, kinds[i].CreatedBy = emptyAfter, rooms.Clients|rooms.Rooms

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 )
 
@@ -19,7 +20,7 @@ const (
 
 // Kind makes rooms that break.
 func Kind(name string) rooms.Kind {
-	return rooms.Kind{Name: name, New: func() rooms.Handler { return &faulty{} }, Durability: rooms.Checkpoint(100 * time.Millisecond)}
+	return methods.Routed(rooms.Kind{Name: name, New: func() rooms.Handler { return &faulty{} }, Durability: rooms.Checkpoint(100 * time.Millisecond)})
 }
 
 type faulty struct {

@@ -1,9 +1,10 @@
-// Package hall is a room kind that transfers its members to another room of the same kind.
+// Package hall is a room kind that leads its members to another room of the same kind, as 0.13.0 does.
 package hall
 
 import (
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 )
 
@@ -12,7 +13,7 @@ const Go = "go"
 
 // Kind is both the lobby and the match.
 func Kind() rooms.Kind {
-	return rooms.Kind{Name: "hall", New: func() rooms.Handler { return &hall{} }, Durability: rooms.Checkpoint(100 * time.Millisecond)}
+	return methods.Routed(rooms.Kind{Name: "hall", New: func() rooms.Handler { return &hall{} }, Durability: rooms.Checkpoint(100 * time.Millisecond)})
 }
 
 // State is what a member sees: how it came, its data, and how many are here.
@@ -45,8 +46,8 @@ func (h *hall) Input(r rooms.Room, _ rooms.Member, data []byte) {
 	for m := range r.Members {
 		all = append(all, m)
 	}
-	team := func(m rooms.Member) []byte { return []byte("team of " + h.state.Data[m.ID()]) }
-	if _, err := rooms.Lead(r, rooms.To{Kind: "hall", Data: team}, all...); err != nil {
+	team := func(m rooms.Member) any { return []byte("team of " + h.state.Data[m.ID()]) }
+	if _, err := methods.Lead(r, rooms.To{Kind: "hall", Join: team}, all...); err != nil {
 		r.Log().Error("members are not led on", "err", err)
 	}
 }

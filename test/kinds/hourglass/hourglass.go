@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 )
 
@@ -18,7 +19,7 @@ const (
 
 // Kind makes hourglasses.
 func Kind() rooms.Kind {
-	return rooms.Kind{Name: "hourglass", New: func() rooms.Handler { return &glass{} }, Durability: rooms.Checkpoint(100 * time.Millisecond)}
+	return methods.Routed(rooms.Kind{Name: "hourglass", New: func() rooms.Handler { return &glass{} }, Durability: rooms.Checkpoint(100 * time.Millisecond)})
 }
 
 type glass struct{ state struct{ Turns int } }

@@ -3,6 +3,7 @@ package ledger
 import (
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 )
 
@@ -11,7 +12,7 @@ const BulkBytes = 256 << 10
 
 // BulkKind makes rooms that hold many bytes and do nothing.
 func BulkKind(name string) rooms.Kind {
-	return rooms.Kind{Name: name, New: func() rooms.Handler { return &bulk{} }, Durability: rooms.Checkpoint(time.Second), Grace: 10 * time.Minute, EmptyAfter: time.Hour}
+	return methods.Routed(rooms.Kind{Name: name, New: func() rooms.Handler { return &bulk{} }, Durability: rooms.Checkpoint(time.Second), Grace: 10 * time.Minute, EmptyAfter: time.Hour})
 }
 
 type bulk struct{ state struct{ Bytes []byte } }

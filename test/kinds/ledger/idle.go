@@ -5,16 +5,17 @@ import (
 	"strings"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 )
 
 // IdleKind makes rooms that do nothing and stay for an hour without members, to
 // be counted: each has a label, one of ten maps, and a number drawn at its start.
 func IdleKind(name string) rooms.Kind {
-	return rooms.Kind{
+	return methods.Routed(rooms.Kind{
 		Name: name, New: func() rooms.Handler { return &idle{} },
 		EmptyAfter: time.Hour, Durability: rooms.None(),
-	}
+	})
 }
 
 type idle struct{ score float64 }
@@ -33,7 +34,7 @@ func (*idle) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
 // TableKind makes rooms of fifty seats. An input KEY=VALUE sets a label, "private"
 // keeps the room out of searches.
 func TableKind(name string) rooms.Kind {
-	return rooms.Kind{Name: name, New: func() rooms.Handler { return &table{} }, MaxMembers: 50, Durability: rooms.Checkpoint(time.Second)}
+	return methods.Routed(rooms.Kind{Name: name, New: func() rooms.Handler { return &table{} }, MaxMembers: 50, Durability: rooms.Checkpoint(time.Second)})
 }
 
 type table struct{ state struct{ Inputs int } }

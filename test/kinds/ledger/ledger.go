@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 )
 
@@ -56,13 +57,13 @@ const TickRate = 10
 
 // Kind makes ledger rooms with a checkpoint every interval.
 func Kind(name string, interval time.Duration) rooms.Kind {
-	return rooms.Kind{
+	return methods.Routed(rooms.Kind{
 		Name:       name,
 		New:        func() rooms.Handler { return &ledger{book: &Book{Applied: map[string]Spans{}}} },
 		TickRate:   TickRate,
 		MaxMembers: 2000,
 		Durability: rooms.Checkpoint(interval),
-	}
+	})
 }
 
 // JournalKind makes ledger rooms that never go back.

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"os"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 )
 
@@ -21,8 +22,8 @@ type Report struct {
 
 // Kind makes matches.
 func Kind(name string, d rooms.Durability) rooms.Kind {
-	return rooms.Kind{Name: name, New: func() rooms.Handler { return &match{} }, Durability: d,
-		Tasks: map[string]rooms.TaskFunc{"report": rooms.Post(os.Getenv(ServiceVariable), nil)}}
+	return methods.Routed(rooms.Kind{Name: name, New: func() rooms.Handler { return &match{} }, Durability: d,
+		Tasks: map[string]rooms.TaskFunc{"report": rooms.Post(os.Getenv(ServiceVariable), nil)}})
 }
 
 type match struct{ state state }

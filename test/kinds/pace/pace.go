@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 )
 
@@ -24,7 +25,7 @@ const TickRate = 20
 
 // Kind makes rooms with a hundred moving things.
 func Kind(name string, d rooms.Durability) rooms.Kind {
-	return rooms.Kind{Name: name, New: func() rooms.Handler { return &pace{} }, TickRate: TickRate, Durability: d}
+	return methods.Routed(rooms.Kind{Name: name, New: func() rooms.Handler { return &pace{} }, TickRate: TickRate, Durability: d})
 }
 
 type thing struct {

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/test/kinds/ledger"
 )
@@ -69,12 +70,12 @@ func Kind(f Fault) rooms.Kind {
 	k.TickRate = 20
 	b, healthy := &build{fault: f, began: time.Now()}, k.New
 	k.New = func() rooms.Handler { return room{healthy().(handler), b} }
-	return k
+	return methods.Routed(k)
 }
 
 // handler is what a ledger implements.
 type handler interface {
-	rooms.Handler
+	methods.Handler
 	rooms.Ticker
 	State() any
 	Sync(rooms.Room, rooms.Member)

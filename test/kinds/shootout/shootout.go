@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/client"
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -31,9 +32,9 @@ const (
 
 // Kinds returns the game with checkpoints, and with a journal.
 func Kinds() []rooms.Kind {
-	k := rooms.Kind{Name: "duel", TickRate: tickRate, New: func() rooms.Handler {
+	k := methods.Routed(rooms.Kind{Name: "duel", TickRate: tickRate, New: func() rooms.Handler {
 		return &game{state: state{Firing: map[string]bool{}, Hits: map[string]int{}}}
-	}}
+	}})
 	journaled := k
 	journaled.Name, journaled.Durability = "duel-journal", rooms.Journal()
 	return []rooms.Kind{k, journaled}

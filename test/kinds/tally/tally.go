@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 )
 
@@ -18,8 +19,8 @@ const (
 
 // Kind makes rooms that end soon after their last member has left.
 func Kind() rooms.Kind {
-	return rooms.Kind{Name: "tally", New: func() rooms.Handler { return &tally{} },
-		Durability: rooms.Checkpoint(100 * time.Millisecond), EmptyAfter: 100 * time.Millisecond}
+	return methods.Routed(rooms.Kind{Name: "tally", New: func() rooms.Handler { return &tally{} },
+		Durability: rooms.Checkpoint(100 * time.Millisecond), EmptyAfter: 100 * time.Millisecond})
 }
 
 type tally struct{ state table }

@@ -30,7 +30,7 @@ type oyster[Give any] struct {
 
 func (o *oyster[Give]) State() any { return &o.log }
 
-func (o *oyster[Give]) Command(r rooms.Room, data []byte) ([]byte, error) {
+func (o *oyster[Give]) command(r rooms.Room, data []byte) ([]byte, error) {
 	var c order
 	err := json.Unmarshal(data, &c)
 	switch c.Do {
@@ -39,7 +39,7 @@ func (o *oyster[Give]) Command(r rooms.Room, data []byte) ([]byte, error) {
 	case "give":
 		err = rooms.Send(r, "oyster/"+c.To, o.gift)
 	case "found":
-		err = rooms.Transfer(r, rooms.To{Kind: "oyster", Name: c.To, Settings: []byte(`{"Text":"founded"}`)}, slices.Collect(r.Members)...)
+		err = rooms.Transfer(r, rooms.To{Kind: "oyster", Name: c.To, Configure: []byte(`{"Text":"founded"}`)}, slices.Collect(r.Members)...)
 	case "transfer":
 		to := rooms.To{Kind: "oyster", Name: c.To, Join: func(rooms.Member) any { return o.gift }}
 		err = rooms.Transfer(r, to, slices.Collect(r.Members)...)
@@ -93,7 +93,7 @@ func serve[Give any](gift Give) {
 		CreatedBy: rooms.Clients,
 		Routes: []rooms.Route{
 			rooms.OnMessage((*oyster[Give]).hello), rooms.OnMessage((*oyster[Give]).give), rooms.OnReply((*oyster[Give]).gave),
-			rooms.OnAdmit(admit, (*oyster[Give]).join), rooms.OnConfigure((*oyster[Give]).configure),
+			rooms.OnAdmit(admit, (*oyster[Give]).join), rooms.OnConfigure((*oyster[Give]).configure), rooms.OnCommand((*oyster[Give]).command),
 		},
 	})
 }

@@ -15,7 +15,7 @@ func ExamKind(webhook rooms.TaskFunc) rooms.Kind {
 	return rooms.Kind{
 		Name: "exam", MaxMembers: maxPupils + 1, KeepFor: 7 * 24 * time.Hour,
 		New:    func() rooms.Handler { return &exam{} },
-		Routes: []rooms.Route{rooms.OnInput((*exam).answer), rooms.OnInput((*exam).end), rooms.OnRequest((*exam).results)},
+		Routes: []rooms.Route{rooms.OnJoin((*exam).join), rooms.OnInput((*exam).answer), rooms.OnInput((*exam).end), rooms.OnRequest((*exam).results)},
 		Tasks:  map[string]rooms.TaskFunc{"results": webhook},
 	}
 }
@@ -46,7 +46,7 @@ func (e *exam) indexOf(m rooms.Member) int {
 	return slices.IndexFunc(e.Pupils, func(p Pupil) bool { return p.User == m.User() })
 }
 
-func (e *exam) Join(_ rooms.Room, m rooms.Member, _ []byte) error {
+func (e *exam) join(_ rooms.Room, m rooms.Member, _ []byte) error {
 	switch {
 	case e.Presenter == "":
 		e.Presenter = m.User()

@@ -15,7 +15,7 @@ func ReportsKind(moderators ...string) rooms.Kind {
 		Name: "reports", Names: []string{"main"},
 		New: func() rooms.Handler { return &reports{moderators: moderators} },
 		Routes: []rooms.Route{
-			rooms.OnMessage((*reports).file), rooms.OnInput((*reports).dismiss),
+			rooms.OnJoin((*reports).join), rooms.OnMessage((*reports).file), rooms.OnInput((*reports).dismiss),
 			rooms.OnInput((*reports).mute), rooms.OnReply((*reports).muted),
 			rooms.OnCommand((*reports).export), rooms.OnCommand((*reports).forget),
 		},
@@ -47,7 +47,7 @@ func (d *reports) Start(r rooms.Room, _ rooms.Start) {
 	}
 }
 
-func (d *reports) Join(_ rooms.Room, m rooms.Member, _ []byte) error {
+func (d *reports) join(_ rooms.Room, m rooms.Member, _ []byte) error {
 	if !slices.Contains(d.moderators, m.User()) {
 		return rooms.Refuse("only for moderators")
 	}

@@ -8,12 +8,12 @@ const table: Table = room.shared;
 const me: Player | undefined = table.players.get(room.member);
 console.log(me?.since.toFixed(), me?.gold.length, me?.home?.width, me?.seen.get('ann')?.toFixed(), me?.face.length);
 for (const card of table.hand ?? []) console.log(card.suit.length + card.rank);
-room.send({ op: 'play', card: { Suit: 'hearts', rank: 7 } });
-room.send({ op: 'pass' });
+room.send({ type: 'Play', card: { Suit: 'hearts', rank: 7 } });
+room.send({ type: 'Pass' });
 room.on('message', ({ json }) => {
-  if (typeof json === 'object' && json.event === 'won') console.log(json.by?.length, json.tree?.leaves?.length, json['last-words']);
+  if (json.type === 'Won') console.log(json.by?.length, json.tree?.leaves?.length, json['last-words']);
 });
-console.log((await room.request({ op: 'peek' })).json?.[0]?.rank.toFixed());
+console.log((await room.request({ type: 'Peek' })).json?.[0]?.rank.toFixed());
 console.log((await client.join('by-hand')).shared.anything);
 const shop = await client.join('shop');
 shop.send({ type: 'Sweep' });
@@ -27,7 +27,7 @@ console.log((await sketch.request({ type: 'Erase', marks: sketch.shared.marks })
 // @ts-expect-error the state has milliseconds, and the input nanoseconds
 sketch.send({ type: 'Fade', ...sketch.shared.fade });
 // @ts-expect-error a kind with prediction has one spelling
-room.send({ op: 'play', card: table.pile[0] });
+room.send({ type: 'Play', card: table.pile[0] });
 // @ts-expect-error that is the response to another request
 console.log((await shop.request({ type: 'Sell', item: 'hat', price: 1 })).json.rank);
 // @ts-expect-error the price is missing
@@ -45,14 +45,14 @@ console.log(me?.hp);
 // @ts-expect-error a map, and no object
 console.log(table.players[1]);
 // @ts-expect-error the card is missing
-room.send({ op: 'play' });
+room.send({ type: 'Play' });
 // @ts-expect-error no such input
-room.send({ op: 'deal' });
+room.send({ type: 'Deal' });
 // @ts-expect-error no such request
-room.request({ op: 'pass' });
+room.request({ type: 'Pass' });
 // @ts-expect-error no such field of an answer
-console.log((await room.request({ op: 'peek' })).json?.[0]?.color);
+console.log((await room.request({ type: 'Peek' })).json?.[0]?.color);
 // @ts-expect-error no such field of an input
-room.send({ op: 'pass', card: 1 });
+room.send({ type: 'Pass', card: 1 });
 // @ts-expect-error no such kind
 await client.join('card');

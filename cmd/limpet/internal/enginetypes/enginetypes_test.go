@@ -70,7 +70,7 @@ type (
 	}
 	Count   struct{}
 	Message struct{ Text string }
-	Say     struct{ Do, Text string }
+	Say     struct{ Text string }
 )
 
 type handler struct {
@@ -100,7 +100,7 @@ func TestGeneratedFilesAreCurrent(t *testing.T) {
 	}
 	chat := rooms.Kind{
 		Name: "2-chat", New: func() rooms.Handler { return &rooms.Base{} },
-		Inputs: []any{Say{Do: "say"}, struct{ Wave bool }{}}, Messages: []any{Say{Do: "say"}},
+		Tells: []any{Say{}},
 	}
 	var out, errOut bytes.Buffer
 	if host.Command([]string{"describe"}, &out, &errOut, board, chat) != 0 {

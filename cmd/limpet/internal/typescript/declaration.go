@@ -59,7 +59,7 @@ type writer struct {
 }
 
 func hasTypes(k *schema.Kind) bool {
-	hasRoutes := len(k.Inputs)+len(k.Messages)+len(k.Requests)+len(k.Answers) > 0
+	hasRoutes := len(k.Inputs)+len(k.Messages)+len(k.Requests) > 0
 	takesData := k.Join != nil || k.Create != nil
 	return hasRoutes || takesData || k.Shared != nil
 }
@@ -88,7 +88,6 @@ func (w *writer) kind(name string, k *schema.Kind) {
 		w.union("inputsAsShared", w.asShared(k.Inputs))
 	}
 	w.union("requestsAsShared", w.asShared(k.Requests))
-	w.union("answers", k.Answers)
 	if len(k.Responses) > 0 {
 		w.text.WriteString("      responses: {\n")
 		for _, request := range slices.Sorted(maps.Keys(k.Responses)) {

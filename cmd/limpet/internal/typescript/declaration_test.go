@@ -53,19 +53,16 @@ type (
 		Size    struct{ Low, High int }
 	}
 	Play struct {
-		Op   string  `json:"op"`
 		Card Card    `json:"card"`
 		Why  *string `json:"why,omitempty"`
 	}
-	Pass struct {
-		Op string `json:"op"`
-	}
-	Won struct {
-		Event string           `json:"event"`
-		By    []rooms.MemberID `json:"by"`
-		At    time.Time        `json:"at"`
-		More  map[string]any   `json:"last-words"`
-		Tree  *Tree            `json:"tree"`
+	Pass struct{}
+	Peek struct{}
+	Won  struct {
+		By   []rooms.MemberID `json:"by"`
+		At   time.Time        `json:"at"`
+		More map[string]any   `json:"last-words"`
+		Tree *Tree            `json:"tree"`
 	}
 	Tree struct {
 		Leaves []Tree `json:"leaves,omitempty"`
@@ -174,8 +171,11 @@ func describe(t *testing.T, kinds ...rooms.Kind) *schema.Program {
 // TestDeclaration compares with testdata/everything.d.ts, which web/test/unit has the TypeScript compiler read.
 func TestDeclaration(t *testing.T) {
 	kinds := []rooms.Kind{
-		{Name: "cards", New: func() rooms.Handler { return game{} }, Inputs: []any{Play{Op: "play"}, &Pass{Op: "pass"}}, Messages: []any{Won{Event: "won"}, "", 0},
-			Requests: []any{Pass{Op: "peek"}}, Answers: []any{[]Card{}}},
+		{Name: "cards", New: func() rooms.Handler { return game{} }, Tells: []any{&Won{}}, Routes: []rooms.Route{
+			rooms.OnInput(func(game, rooms.Room, rooms.Member, Play) error { return nil }),
+			rooms.OnInput(func(game, rooms.Room, rooms.Member, Pass) error { return nil }),
+			rooms.OnRequest(func(game, rooms.Room, rooms.Member, Peek) ([]Card, error) { return nil, nil }),
+		}},
 		sketchKind,
 		shopKind,
 		{Name: "by-hand", New: func() rooms.Handler { return rooms.Base{} }},

@@ -13,18 +13,15 @@ import (
 // synonyms maps the names that other servers use, and other likely guesses, to Limpet's. They are in lower case, and
 // lack a prefix such as "on".
 var synonyms = map[string]string{
-	"joined": "Join", "enter": "Join", "matchjoin": "Join", "left": "Leave", "exit": "Leave", "matchleave": "Leave",
+	"join": joinRoute, "joined": joinRoute, "enter": joinRoute, "matchjoin": joinRoute, "left": "Leave", "exit": "Leave", "matchleave": "Leave",
 	"update": "Tick", "loop": "Tick", "matchloop": "Tick", "create": "Start", "init": "Start", "started": "Start",
 	"dispose": "Stop", "close": "Stop", "stopped": "Stop", "disconnect": "Dropped", "disconnected": "Dropped", "drop": "Dropped",
 	"reconnect": "Back", "reconnected": "Back", "alarm": "Timer", "timeout": "Timer", "timed": "Timer",
 	"transferred": "TransferDone", "view": "Shared", "share": "Shared", "sharedstate": "Shared", "migrate": "Upgrade",
 }
 
-// replacedBy lists the routes that replace a callback.
-var replacedBy = map[string][]string{
-	"Input": {"OnInput"}, "Join": {"OnJoin", "OnAdmit"}, "Request": {"OnRequest"}, "Receive": {"OnMessage"}, "Reply": {"OnReply"},
-	"Command": {"OnCommand"}, "Configure": {"OnConfigure"},
-}
+// joinRoute is the value in synonyms for the one event that is no callback. Its function looks like that of an input.
+const joinRoute = "OnJoin"
 
 func (g *game) checkCallbacks() {
 	for o, decl := range g.funcs {
@@ -44,7 +41,7 @@ func (g *game) checkCallbacks() {
 				g.report(decl.Name.Pos(), "%s is never called: add rooms.%s(%s) to the kind's Routes", f.Name(), role, f.Name())
 			}
 		}
-		if len(owners) > 0 && !slices.ContainsFunc(owners, func(h *handler) bool { return g.calls(h, f.Name()) }) {
+		if len(owners) > 0 && !slices.ContainsFunc(owners, func(h *handler) bool { return g.has(h, f.Name()) }) {
 			if why := g.whyUncalled(owners[0], f, decl); why != "" {
 				g.report(decl.Name.Pos(), "%s is never called%s", f.Name(), why)
 			}
@@ -66,27 +63,20 @@ func (g *game) isUsed(f *types.Func) bool {
 	return false
 }
 
-// calls reports whether a handler's rooms call its method with the given name.
-func (g *game) calls(h *handler, name string) bool {
-	return g.has(h, name) && !h.hasRoute(replacedBy[name]...)
-}
-
 // whyUncalled returns the end of the finding for an unused method, or "" if it does not look like a callback.
 func (g *game) whyUncalled(h *handler, f *types.Func, decl *ast.FuncDecl) string {
 	params, results := typesOf(f.Signature().Params()), typesOf(f.Signature().Results())
 	takesRoom := len(params) > 0 && isRooms(params[0], "Room")
 	meant := g.meant(f.Name())
 	switch role := routeFor(params, results); {
-	case g.has(h, f.Name()) && len(decl.Body.List) == 0:
-	case g.has(h, f.Name()):
-		return fmt.Sprintf(", because the kind has a route of rooms.%s: make it a route too, which may take a []byte, or delete it",
-			strings.Join(replacedBy[f.Name()], " or "))
-	case role != "" && !isBytes(params[min(2, len(params)-1)]) || role != "" && meant == "":
-		if meant == "Join" && role == "OnInput" {
-			role = "OnJoin"
+	case role != "":
+		if meant == joinRoute && role == "OnInput" {
+			role = joinRoute
 		}
 		return fmt.Sprintf(": add rooms.%s((*%s).%s) to the kind's Routes", role, h.Obj().Name(), f.Name())
-	case meant != "" && g.callback(h, meant) == nil && (takesRoom || meant == "State" || meant == "Shared" || meant == "Eye" || meant == "Upgrade"):
+	case meant == joinRoute && takesRoom:
+		return ": a route of rooms.OnJoin handles joins"
+	case g.callbacks[meant] != nil && g.callback(h, meant) == nil && (takesRoom || meant == "State" || meant == "Shared" || meant == "Eye" || meant == "Upgrade"):
 		return ": rooms call " + g.signatures(meant)
 	case takesRoom && f.Exported():
 		for name := range g.callbacks { // parameters that only one callback has

@@ -63,6 +63,9 @@ func (g *game) checkCalls(h *handler) {
 	for name := range g.callbacks {
 		g.checkRetained(g.callback(h, name))
 	}
+	for _, r := range h.routes {
+		g.checkRetained(g.body(r.at.Args[len(r.at.Args)-1]))
+	}
 	g.checkTimerNames(h)
 	if tick := g.callback(h, "Tick"); tick != nil {
 		for _, s := range tick.List {
@@ -171,7 +174,7 @@ func (g *game) checkGlobals(body *ast.BlockStmt) {
 	}
 }
 
-// checkRetained reports a callback that keeps the bytes that it receives. body may be nil.
+// checkRetained reports a callback or a route that keeps the bytes that it receives. body may be nil.
 func (g *game) checkRetained(body *ast.BlockStmt) {
 	decl, _ := g.parent[body].(*ast.FuncDecl)
 	if body == nil || decl == nil {

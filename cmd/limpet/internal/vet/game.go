@@ -107,7 +107,7 @@ func (g *game) findHandlers() {
 				embedded[named(f.Type())] = embedded[named(f.Type())] || f.Embedded()
 			}
 		}
-		if implements(t, g.callbacks["Join"]) && !embedsInterface(t) {
+		if implements(t, g.callbacks["Leave"]) && !embedsInterface(t) {
 			all = append(all, t)
 		}
 	}
@@ -200,10 +200,6 @@ func (g *game) callback(h *handler, name string) *ast.BlockStmt {
 		return f.Body
 	}
 	return nil
-}
-
-func (h *handler) hasRoute(roles ...string) bool {
-	return slices.ContainsFunc(h.routes, func(r route) bool { return slices.Contains(roles, r.role) })
 }
 
 // reach returns the given bodies, without nil ones, and those of all functions that they may call.

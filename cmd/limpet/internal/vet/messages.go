@@ -20,11 +20,11 @@ func (g *game) checkMessages() {
 		}
 		switch {
 		case name == "rooms.Send" && len(call.Args) == 3:
-			g.checkHandled(call.Args[2], nil, "OnMessage", "Receive")
+			g.checkHandled(call.Args[2], nil, "OnMessage")
 		case name == "host.Lookup" && len(call.Args) == 4:
-			g.checkHandled(call.Args[2], call.Args[3], "OnMessage", "Receive")
+			g.checkHandled(call.Args[2], call.Args[3], "OnMessage")
 		case name == "host.Call" && len(call.Args) == 4:
-			g.checkHandled(call.Args[2], call.Args[3], "OnCommand", "Command")
+			g.checkHandled(call.Args[2], call.Args[3], "OnCommand")
 		case name == "rooms.Tell" && len(call.Args) == 3:
 			g.checkTold(call)
 		}
@@ -52,9 +52,9 @@ func sameName(a, b types.Type) bool {
 }
 
 // checkHandled checks that some room handles msg, and that reply, which may be nil, can receive the result.
-func (g *game) checkHandled(msg, reply ast.Expr, role, callback string) {
+func (g *game) checkHandled(msg, reply ast.Expr, role string) {
 	t := g.ownStruct(msg)
-	if t == nil || len(g.handlers) == 0 || slices.ContainsFunc(g.handlers, func(h *handler) bool { return g.has(h, callback) }) {
+	if t == nil || len(g.handlers) == 0 {
 		return
 	}
 	if !slices.ContainsFunc(g.routes, func(r route) bool { return r.role == role && (sameName(r.in, t) || named(r.in) == nil) }) {

@@ -4,6 +4,7 @@ package main
 import (
 	"time"
 
+	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/host"
 	"github.com/limpet-games/limpet/test/kinds/ledger"
@@ -11,7 +12,7 @@ import (
 
 // faulty is a ledger that does not start.
 type faulty struct {
-	rooms.Handler `cbor:"-"`
+	methods.Handler `cbor:"-"`
 }
 
 // Start fails.
@@ -21,6 +22,6 @@ func main() {
 	k := ledger.Kind("ledger", time.Second)
 	k.TickRate = 0 // faulty has no Tick
 	make_ := k.New
-	k.New = func() rooms.Handler { return faulty{make_()} }
-	host.Main(k)
+	k.New = func() rooms.Handler { return faulty{make_().(methods.Handler)} }
+	host.Main(methods.Routed(k))
 }

@@ -52,11 +52,12 @@ export interface PairStringCard {
 }
 
 export interface Pass {
-  op: string;
+}
+
+export interface Peek {
 }
 
 export interface Play {
-  op: string;
   card: CardJSON;
   why?: string;
 }
@@ -113,7 +114,6 @@ export interface TypescriptMap {
 }
 
 export interface Won {
-  event: string;
   by: number[] | null;
   /** a time, as in RFC 3339 */
   at: string;
@@ -139,14 +139,13 @@ declare global {
     cards: {
       shared: Table;
       inputs:
-        | (Play & { op: 'play' })
-        | (Pass & { op: 'pass' });
-      messages:
-        | (Won & { event: 'won' })
-        | string
-        | number;
-      requests: (Pass & { op: 'peek' });
-      answers: CardJSON[] | null;
+        | (Play & { type: 'Play' })
+        | (Pass & { type: 'Pass' });
+      messages: (Won & { type: 'Won' });
+      requests: (Peek & { type: 'Peek' });
+      responses: {
+        Peek: CardJSON[] | null;
+      };
     };
     shop: {
       inputs: (Sweep & { type: 'Sweep' });

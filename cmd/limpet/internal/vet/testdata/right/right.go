@@ -14,8 +14,8 @@ func Kinds() []rooms.Kind {
 	stateless := &relay{}
 	return []rooms.Kind{
 		relayKind("relays"),
-		{Name: "relay", New: func() rooms.Handler { return stateless }},
-		{Name: "lobby", New: func() rooms.Handler { return &lobby{} }, Durability: rooms.None()},
+		{Name: "relay", New: func() rooms.Handler { return stateless }, Routes: []rooms.Route{rooms.OnInput((*relay).Input)}},
+		{Name: "lobby", New: func() rooms.Handler { return &lobby{} }, Durability: rooms.None(), Routes: []rooms.Route{rooms.OnInput((*lobby).invite)}},
 		{
 			Name: "table", New: func() rooms.Handler { return &table{} }, Durability: rooms.Journal(), Tells: []any{Won{}},
 			Routes: []rooms.Route{rooms.OnInput((*table).OnPlay), rooms.OnMessage((*table).Update), rooms.OnReply((*table).told)},
@@ -32,7 +32,7 @@ func relayKind(name string) rooms.Kind {
 
 type relay struct{ rooms.Base }
 
-func (*relay) Input(r rooms.Room, _ rooms.Member, data []byte) { r.All().Send(data) }
+func (*relay) Input(r rooms.Room, _ rooms.Member, data []byte) error { r.All().Send(data); return nil }
 
 type lobby struct {
 	rooms.Base
@@ -44,11 +44,12 @@ var (
 	visits int
 )
 
-func (l *lobby) Input(rooms.Room, rooms.Member, []byte) {
+func (l *lobby) invite(rooms.Room, rooms.Member, []byte) error {
 	l.codes = append(l.codes, rand.Text())
 	mu.Lock()
 	defer mu.Unlock()
 	visits++
+	return nil
 }
 
 type (
@@ -73,9 +74,8 @@ type table struct {
 	users  map[string]bool
 }
 
-func (t *table) State() any                             { return &t.state }
-func (t *table) Input(rooms.Room, rooms.Member, []byte) {}
-func (t *table) debug(r rooms.Room)                     { r.Log().Debug("unused") }
+func (t *table) State() any         { return &t.state }
+func (t *table) debug(r rooms.Room) { r.Log().Debug("unused") }
 
 func (t *table) Start(r rooms.Room, _ rooms.Start) {
 	t.state.index = map[string]int{}

@@ -16,14 +16,14 @@ func Kinds() []rooms.Kind {
 	return []rooms.Kind{
 		journaled("ledger", newLedger, rooms.OnInput((*ledger).play)),
 		{Name: "names", New: func() rooms.Handler { return only }}, // want the same handler
-		{Name: "unsaved", New: func() rooms.Handler { return &unsaved{} }},
-		{Name: "copied", New: func() rooms.Handler { return &copied{} }},
-		{Name: "partly", New: func() rooms.Handler { return &partly{} }},
-		{Name: "calls", New: func() rooms.Handler { return &calls{} }, TickRate: 60},
+		{Name: "unsaved", New: func() rooms.Handler { return &unsaved{} }, Routes: []rooms.Route{rooms.OnInput((*unsaved).input)}},
+		{Name: "copied", New: func() rooms.Handler { return &copied{} }, Routes: []rooms.Route{rooms.OnInput((*copied).input)}},
+		{Name: "partly", New: func() rooms.Handler { return &partly{} }, Routes: []rooms.Route{rooms.OnInput((*partly).input)}},
+		{Name: "calls", New: func() rooms.Handler { return &calls{} }, Routes: []rooms.Route{rooms.OnInput((*calls).input)}, TickRate: 60},
 		{Name: "slow", New: newLedger, Grace: 60},                        // want 60 nanoseconds
 		{Name: "often", New: newLedger, Durability: rooms.Checkpoint(5)}, // want 5 nanoseconds
-		{Name: "payer", New: func() rooms.Handler { return &payer{} }, Admit: admit, Routes: []rooms.Route{
-			rooms.OnInput((*payer).pay), rooms.OnMessage((*payer).credit),
+		{Name: "payer", New: func() rooms.Handler { return &payer{} }, Routes: []rooms.Route{
+			rooms.OnAdmit(admit, (*payer).join), rooms.OnInput((*payer).pay), rooms.OnMessage((*payer).credit),
 			rooms.OnReply((*payer).paid), // want does not fit string
 		}},
 	}
@@ -49,7 +49,7 @@ func (s *saved) State() any { return &s.state }
 
 type names struct{ saved }
 
-func (*names) OnJoin(rooms.Room, rooms.Member, []byte) error { return nil } // want rooms call Join(
+func (*names) OnJoin(rooms.Room, rooms.Member, []byte) error { return nil } // want add rooms.OnJoin((*names).OnJoin)
 func (*names) Left(rooms.Room, rooms.Member, rooms.Reason)   {}             // want rooms call Leave(
 func (*names) Update(rooms.Room, time.Duration)              {}             // want rooms call Tick(
 func (*names) Transferred(rooms.Room, rooms.TransferResult)  {}             // want rooms call TransferDone(
@@ -62,16 +62,16 @@ type unsaved struct { // want has no State method
 	state State
 }
 
-func (u *unsaved) GetState() any                          { return &u.state } // want rooms call State() any
-func (u *unsaved) Input(rooms.Room, rooms.Member, []byte) { u.state.N++ }
+func (u *unsaved) GetState() any                                { return &u.state } // want rooms call State() any
+func (u *unsaved) input(rooms.Room, rooms.Member, []byte) error { u.state.N++; return nil }
 
 type copied struct {
 	rooms.Base
 	S State
 }
 
-func (c copied) State() any                             { return &c.S } // want a pointer to a copy
-func (c copied) Input(rooms.Room, rooms.Member, []byte) { c.S.N++ }     // want changes a copy
+func (c copied) State() any                                   { return &c.S }         // want a pointer to a copy
+func (c copied) input(rooms.Room, rooms.Member, []byte) error { c.S.N++; return nil } // want changes a copy
 
 type partly struct {
 	rooms.Base
@@ -95,7 +95,7 @@ type row struct {
 
 func (p *partly) State() any { return &p.state }
 
-func (p *partly) Input(_ rooms.Room, m rooms.Member, _ []byte) {
+func (p *partly) input(_ rooms.Room, m rooms.Member, _ []byte) error {
 	p.round++
 	if p.owner == nil {
 		p.owner = m
@@ -105,6 +105,7 @@ func (p *partly) Input(_ rooms.Room, m rooms.Member, _ []byte) {
 	}
 	p.state.Secret = 4
 	p.state.Rows[m.User()] = &row{gold: 5}
+	return nil
 }
 
 type calls struct{ saved }
@@ -115,7 +116,7 @@ func (c *calls) Tick(r rooms.Room, _ time.Duration) {
 	r.All().Send(nil) // want resume window
 }
 
-func (c *calls) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (c *calls) input(r rooms.Room, m rooms.Member, data []byte) error {
 	c.state.N = helper()
 	go helper()                 // want a goroutine
 	_ = rand.IntN(6)            // want use r.Rand()
@@ -130,6 +131,7 @@ func (c *calls) Input(r rooms.Room, m rooms.Member, data []byte) {
 	r.Log().Info("", "at", time.Now())
 	_ = time.Now() //limpet:ignore likewise
 	_ = time.Now() // want use r.Now()
+	return nil
 }
 
 func helper() int {
@@ -158,8 +160,9 @@ func (p *payer) credit(r rooms.Room, _ string, _ Credit) (Receipt, error) {
 	return Receipt{}, nil
 }
 
+func (p *payer) join(rooms.Room, rooms.Member, struct{}, []byte) error    { return nil }
 func (p *payer) paid(rooms.Room, string, Credit, string, error)           {}
-func (p *payer) Input(rooms.Room, rooms.Member, []byte)                   { p.state.N++ }     // want because the kind has a route
+func (p *payer) Input(rooms.Room, rooms.Member, []byte)                   { p.state.N++ }     // want neither a callback
 func (p *payer) refund(rooms.Room, string, Refund) (any, error)           { return nil, nil } // want add rooms.OnMessage((*payer).refund)
 func (p *payer) refunded(rooms.Room, string, Refund, any, error)          {}                  // want add rooms.OnReply(
 func balance(*payer, rooms.Room, rooms.Member, struct{}) (Receipt, error) { panic("") }       // want add rooms.OnRequest(balance)
