@@ -60,11 +60,6 @@ func deploysBeside(c api.Change, all []api.Change) (deploys []api.Change) {
 	return deploys
 }
 
-// deploysOf returns the deploys that serve a kind.
-func deploysOf(kind string, all []api.Change) []api.Change {
-	return deploysBeside(api.Change{KeepSeconds: map[string]float64{kind: 0}}, all)
-}
-
 // newDeploy returns the record for a host that starts, and whether the store lacks it.
 func (k *Keeper) newDeploy(all []api.Change) (c api.Change, isNew bool) {
 	c = api.Change{Time: k.now(), Action: api.ActionDeploy, Build: k.cfg.Build, Executable: k.cfg.Executable, Program: k.cfg.Program,
