@@ -36,7 +36,7 @@ type effects struct {
 	stored commit.Promise
 }
 
-// savedEffects is part of the checkpoint format. Older builds drop it, and write no records.
+// savedEffects is part of the checkpoint format.
 type savedEffects struct {
 	_        struct{} `cbor:",toarray"`
 	Build    string

@@ -50,7 +50,7 @@ const (
 	// entryTimed is the encoding of an EntryInput with a view time: u64 age precedes its fields.
 	entryTimed EntryKind = 41
 
-	// Optional entries are stored as an EntryTask for task 0, which older builds ignore. Its result is
+	// Optional entries are stored as an EntryTask for task 0. Its result is
 	// u8 kind | u8 flag | rest data.
 
 	EntryEffects EntryKind = 50 // a piece of the effect.Record of the last event or tick; the flag is set if more follow
@@ -100,12 +100,11 @@ func (e *Entry) startsInstance() bool {
 	return e.Kind == EntryStart || e.Kind == EntryEpoch || e.Kind == EntryMoved
 }
 
-// requestMark is set in the member ID of a request's entry. Older builds find
-// no such member, and skip the request.
+// requestMark is set in the member ID of a request's entry.
 const requestMark wire.MemberID = 1 << 63
 
 // redirectMark is set in the member IDs of a drop entry that removes members from
-// their redirects. Older builds find no such members, and ignore the entry.
+// their redirects.
 const redirectMark wire.MemberID = 1 << 63
 
 // Entry is one entry of a room's journal. Every entry starts with

@@ -47,8 +47,7 @@ type roundTrip struct {
 	sentAt  time.Time // zero if there is none
 }
 
-// savedRTT is part of the checkpoint format. Older builds may drop it, because
-// the room measures again.
+// savedRTT is part of the checkpoint format.
 type savedRTT struct {
 	_   struct{} `cbor:",toarray"`
 	ID  wire.MemberID

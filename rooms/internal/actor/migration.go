@@ -131,8 +131,6 @@ func (r *Room) unpack(p []byte) error {
 	}
 	if b.Now != 0 {
 		r.continueClock(time.Unix(0, b.Now))
-	} else if r.game.ticker != nil && !r.ticks.due.IsZero() { // older hosts send only the time of the next tick
-		r.continueClock(r.ticks.due.Add(-r.tickLength()))
 	}
 	if r.feed != nil {
 		r.feed.Unpack(b.Spectators)

@@ -19,7 +19,7 @@ type seating struct {
 	reclaims   map[wire.MemberID]*reclaim // of current members; see reclaim.go
 }
 
-// savedSeating is part of the checkpoint format. Builds before 0.11.0 drop it.
+// savedSeating is part of the checkpoint format.
 type savedSeating struct {
 	Max     int           `cbor:"1,keyasint,omitempty"` // 0 for the kind's MaxMembers
 	Creator wire.MemberID `cbor:"2,keyasint,omitempty"` // the player who has created the room with settings

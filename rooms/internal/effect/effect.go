@@ -19,7 +19,7 @@
 // An additional effect waits for a checkpoint, because the next replay might issue another. If the replay gives members
 // other messages or responses than they have had, they get rewound.
 //
-// Results and effects are stored as outcomes of task 0, which earlier releases ignore.
+// Results and effects are stored as outcomes of task 0.
 package effect
 
 import (

@@ -18,7 +18,7 @@ import (
 )
 
 // An import restarts the room on its host under a new claim, like a migration, with the new state in its checkpoint. So
-// the handler rebuilds what it derives from the state, and the journal needs no entry that older builds cannot replay.
+// the handler rebuilds what it derives from the state, and the journal needs no entry for it.
 
 // stateImport is one import into a live room. The loop owns it until it sends to done.
 type stateImport struct {

@@ -20,7 +20,7 @@ type failureNote struct {
 	Poison []notedInput `cbor:"3,keyasint,omitempty"` // the last maxNoted
 	Builds []string     `cbor:"4,keyasint,omitempty"` // one for each entry of Failed
 
-	Hangs  []cooldown.Hang `cbor:"5,keyasint,omitempty"` // since 0.12.0
+	Hangs  []cooldown.Hang `cbor:"5,keyasint,omitempty"`
 	HungIn string          `cbor:"6,keyasint,omitempty"` // their build
 }
 

@@ -30,7 +30,7 @@ const (
 // some hosts connect to it.
 //
 // An unrelated store has a different ID. An old primary has the same ID, but is missing the leases that other hosts
-// report in gossip. Hosts that report no lease, because they have none or run an older build, are ignored.
+// report in gossip. Hosts that have no lease are ignored.
 //
 // A difference counts only after it has outlasted a Redis failover or a data loss. Then all hosts report it, and those
 // in the minority accept no new rooms. Their rooms keep running, because it is unknown which instance players prefer.

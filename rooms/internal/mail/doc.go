@@ -52,7 +52,5 @@
 //
 // A journal records a room's decisions instead of its packets, so that a replay does not depend on timing.
 //
-// Hosts before 0.9.0 would drop messages and transfers. While a room has any, it therefore writes checkpoints of format 3
-// and journal entries of kind 18, which those hosts reject. Hosts before 0.10.0 cannot replace a checkpoint that its
-// messages have made oversized. Authors are optional fields, which 0.10.0 drops.
+// While a room has messages or transfers, it writes checkpoints of format 3 and journal entries of kind 18.
 package mail

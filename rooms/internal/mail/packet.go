@@ -100,7 +100,7 @@ type Packet struct {
 	Flags    Flags
 	From, To Address    // To has no incarnation in a batch
 	Epoch    wire.Epoch // of From, for routing; the box does not use it
-	Build    uint64     // that runs From, like Message.Author; 0 before 0.11.0
+	Build    uint64     // that runs From, like Message.Author
 	Attempt  Attempt    // an ack repeats that of the batch that it responds to, if any
 
 	// Last is, in an ack, the last message accepted. Those up to it that have no outcome succeeded without a reply. In

@@ -47,7 +47,7 @@ const (
 	Callbacks
 	// Closing means that the room had closed, and its Stop had not been called.
 	Closing
-	// Delta marks the result of a room without a journal, which stands for a checkpoint. Release 0.12.0 ignores the flag.
+	// Delta marks the result of a room without a journal, which stands for a checkpoint.
 	Delta
 )
 

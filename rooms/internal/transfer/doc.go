@@ -26,6 +26,5 @@
 //
 // If a redirected client may have missed responses, it is first attached to the source, just long enough to get them.
 //
-// Transfers use the stored formats of package mail, and journal entries of the kinds 30 and 31. compat.go of package stay
-// says how stays work beside nodes before 0.11.0.
+// Transfers use the stored formats of package mail, and journal entries of the kinds 30 and 31.
 package transfer

@@ -22,7 +22,7 @@ type Offer struct {
 	Hold    time.Duration `cbor:"3,keyasint"` // the source's Grace
 	Members []GroupMember `cbor:"4,keyasint"`
 	Least   stay.Number   `cbor:"5,keyasint,omitempty"` // for all members; added by the target, for its journal
-	Claims  [][]byte      `cbor:"6,keyasint,omitempty"` // for each member, as in peer.Attach; older builds send none
+	Claims  [][]byte      `cbor:"6,keyasint,omitempty"` // for each member, as in peer.Attach
 }
 
 // ClaimsOf returns the claims of Members[i], or nil.

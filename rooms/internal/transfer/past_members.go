@@ -22,7 +22,7 @@ const (
 	maxFloor = stream.MaxGeneration / 2
 )
 
-// pastMembers is part of the checkpoint format. Hosts before 0.11.0 drop the epochs.
+// pastMembers is part of the checkpoint format.
 type pastMembers struct {
 	Recent []pastMember `cbor:"1,keyasint,omitempty"` // oldest first
 	Epochs []epochRun   `cbor:"4,keyasint,omitempty"` // of Recent, in the same order

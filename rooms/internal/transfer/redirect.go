@@ -38,7 +38,7 @@ type Redirect struct {
 	Departed    []LastInputs      `cbor:"8,keyasint,omitempty"`
 	Joined      bool              `cbor:"9,keyasint,omitempty"`  // it is for rooms.Transfer, and only redirects clients
 	Group       uint64            `cbor:"10,keyasint,omitempty"` // in a closed room, the group whose outcome it waits for
-	LeftIn      wire.Epoch        `cbor:"11,keyasint,omitempty"` // as in stay.Facts; hosts before 0.11.0 drop it
+	LeftIn      wire.Epoch        `cbor:"11,keyasint,omitempty"` // as in stay.Facts
 	Author      compat.ID         `cbor:"12,keyasint,omitempty"` // as in SeatRequest
 	Spectators  bool              `cbor:"13,keyasint,omitempty"` // as in rooms.To, until TakeSequel
 	ForOwner    bool              `cbor:"64,keyasint,omitempty"` // as in SeatRequest

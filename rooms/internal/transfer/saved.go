@@ -22,7 +22,6 @@ type Saved struct {
 }
 
 // savedIncoming is the state of Incoming other than the reservations themselves.
-// Older builds ignore it.
 type savedIncoming struct {
 	Past      pastMembers   `cbor:"1,keyasint"`
 	Least     []stay.Number `cbor:"2,keyasint,omitempty"` // for each of Saved.Reserved
