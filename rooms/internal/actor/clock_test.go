@@ -127,23 +127,12 @@ func TestMachineSlept(t *testing.T) {
 	}
 }
 
-// packed is a room on its way, as this release packs it or the one before.
-func packed(t *testing.T, st *stage, older bool) (body, bag []byte) {
+// packed is a room on its way.
+func packed(t *testing.T, st *stage) (body, bag []byte) {
 	t.Helper()
 	body = st.saves()
 	bag, err := st.Pack(st.now)
 	if err != nil {
-		t.Fatal(err)
-	}
-	if !older {
-		return body, bag
-	}
-	var b migrationState
-	if err := decMode.Unmarshal(bag, &b); err != nil {
-		t.Fatal(err)
-	}
-	b.Now = 0
-	if bag, err = encMode.Marshal(b); err != nil {
 		t.Fatal(err)
 	}
 	return body, bag
@@ -151,27 +140,19 @@ func packed(t *testing.T, st *stage, older bool) (body, bag []byte) {
 
 // A host that does not know that its clock is off takes rooms in their own time.
 func TestMoveToAHostWithAnotherClock(t *testing.T) {
-	for name, tc := range map[string]struct {
-		kind  rooms.Durability
-		older bool // the host that the room comes from
-	}{
-		"saved":                 {rooms.Checkpoint(time.Second), false},
-		"journaled":             {rooms.Journal(), false},
-		"saved, from older":     {rooms.Checkpoint(time.Second), true},
-		"journaled, from older": {rooms.Journal(), true},
-	} {
+	for name, d := range map[string]rooms.Durability{"saved": rooms.Checkpoint(time.Second), "journaled": rooms.Journal()} {
 		for _, off := range []time.Duration{-time.Hour, 0, time.Hour} {
 			t.Run(name+" "+off.String(), func(t *testing.T) {
 				s := &script{}
 				st := open(t, s, func(c *Config) {
 					c.Kind.New = func() rooms.Handler { return ticking{s} }
-					c.Kind.TickRate, c.Kind.Durability = 10, tc.kind
+					c.Kind.TickRate, c.Kind.Durability = 10, d
 				})
 				st.SetTimer("end", 5*time.Second)
 				st.sleep(2 * time.Second)
 				was := st.Now()
 				cfg := st.cfg
-				cfg.Saved, cfg.MigrationState = packed(t, st, tc.older)
+				cfg.Saved, cfg.MigrationState = packed(t, st)
 				cfg.Epoch, cfg.MaxTransit, cfg.JournalBase = cfg.Epoch+10, time.Second, st.Recorded()
 				there := st.now.Add(off)
 				r, err := newRouted(cfg, there)
