@@ -113,7 +113,9 @@ func TestBackupsInTheDataDirectory(t *testing.T) {
 	other.serve()
 	other.join(ann.Guest(), 2).play("v1", "")
 
-	m.run(0, "restored", "restore", "--at", early)
+	relative := filepath.Base(string(m.data))
+	m.run(0, "  by ", "restore", "--list", "--data", relative)
+	m.run(0, "restored", "restore", "--at", early, "--data", relative)
 	must(t, os.RemoveAll(m.data.Path(datadir.Backups)))
 	must(t, os.WriteFile(m.data.Path(datadir.Backups), nil, 0o600)) // in place of the directory
 	m.serve("--hosts", "1", "--backup-every", "1s")

@@ -18,11 +18,7 @@ import (
 
 // exportServer backs up the server with a data directory. cluster reaches its Redis if the server cannot tell.
 func exportServer(ctx context.Context, to string, found datadir.Found, cluster clusterBackups, std Streams) error {
-	dir, err := filepath.Abs(string(found.Dir))
-	if err != nil {
-		return err
-	}
-	cfg := offsite.ExportConfig{Dir: datadir.Dir(dir)}
+	cfg := offsite.ExportConfig{Dir: found.Dir}
 	if err := found.Dir.Ask(datadir.SetupRequest, serveTimeout, &cfg.Setup); err != nil {
 		_, _ = fmt.Fprintln(std.Err, "The backup will lack the settings and the build, which only a running serve of this release can tell.")
 	}

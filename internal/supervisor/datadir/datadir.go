@@ -195,7 +195,7 @@ func (d Dir) Announce(def Dir) error {
 
 // Found is a data directory that serve has used.
 type Found struct {
-	Dir     Dir // empty if there is none
+	Dir     Dir // an absolute path, or empty if there is none
 	State   State
 	Running bool
 }
@@ -203,11 +203,14 @@ type Found struct {
 // Find inspects the directory data. If that is empty, it searches this user's and the system's directories of the
 // game, and prefers one that is in use. If game is empty too, it finds the only serve that is running.
 func Find(game, data string) (Found, error) {
-	dirs := []Dir{Dir(data)}
 	if data == "" {
-		dirs = candidates(game, ownHomes()...)
+		return choose(candidates(game, ownHomes()...), game, "")
 	}
-	return choose(dirs, game, data)
+	dir, err := filepath.Abs(data)
+	if err != nil {
+		return Found{}, fmt.Errorf("--data: %w", err)
+	}
+	return choose([]Dir{Dir(dir)}, game, data)
 }
 
 // FindForSudo finds a server of the user who has run sudo. Dir is empty unless exactly one is running.
@@ -233,6 +236,7 @@ func choose(dirs []Dir, game, data string) (Found, error) {
 		case errors.Is(err, fs.ErrPermission) && (game != "" || data != ""): // otherwise it may be unrelated
 			denied = fmt.Errorf("no access to %s: use sudo", d)
 		case err != nil:
+		case data == "" && game != "" && state.Game != game: // a link has outlived its server, and another game has the directory
 		case d.Running():
 			running = append(running, Found{d, state, true})
 		case game != "" || data != "":

@@ -51,6 +51,18 @@ func TestFind(t *testing.T) {
 	check("chess", "", own, false)
 	check("", "", "", false)
 
+	t.Chdir(top)
+	check("chess", filepath.Base(string(own)), own, false)
+
+	// The link outlives the directory, which another game then uses.
+	if err := os.RemoveAll(string(own)); err != nil {
+		t.Fatal(err)
+	}
+	check("chess", "", System("chess"), false)
+	stop = serve("go", own)
+	check("chess", "", System("chess"), false)
+	stop()
+
 	// Another user's directory must not keep limpet from trying the default ports. Root can read it anyway.
 	if err := os.Mkdir(string(System("backups")), 0); err != nil {
 		t.Fatal(err)
