@@ -74,7 +74,7 @@ func TestRenamedFieldIsNotReadAsZero(t *testing.T) {
 		}
 	}
 	m.upload("mygame", variant{Version: "v2", Renames: true})
-	m.run(1, `Obsolete: []string{"join.Price"}`, "rollout", "--watch-for", "1ms")
+	m.run(1, `"join.Price"}, // in kind shop`, "rollout", "--watch-for", "1ms")
 	m.run(0, "request Sell.Price is removed; old clients send it instead of Ask", "rollout", "--watch-for", "1ms", "--accept", "undecodable:shop")
 	check(`{"type":"Sell","Ask":7}`, "[40,7]")
 	server.stop()

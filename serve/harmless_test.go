@@ -156,11 +156,13 @@ func TestOneRefusalHasAllReasons(t *testing.T) {
 	m.upload("next", plainVariant(plainCareless))
 	out := m.run(1, "build v10 keeps running", "rollout", "next")
 	t.Log(out)
-	for _, want := range []string{`Obsolete: []string{"State.Laps"},`, `Obsolete: []string{"Step.Hop"}`, "rollout next --accept lost:meadow,retired:inn\n"} {
-		if !strings.Contains(out, want) {
-			t.Errorf("the refusal lacks %q", want)
+	for _, want := range []string{"Obsolete: []", `Obsolete: []string{"State.Laps", "Step.Hop"}, // in kind meadow`, " --accept "} {
+		if strings.Count(out, want) != 1 {
+			t.Errorf("the refusal does not have %q once", want)
 		}
 	}
+	_, advised, _ := strings.Cut(out, "run: ./mygame ")
+	m.run(0, "accepted: ", append(strings.Fields(advised), "--dry-run")...)
 	m.upload("next", plainVariant(plainAdvised))
 	m.run(0, "build v12 is running", "rollout", "next", "--accept", "retired:inn", "--watch-for", "1s")
 	w.wantAllSteps()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/ops/judge"
+	"github.com/limpet-games/limpet/internal/sys/display"
 )
 
 // AcceptFlag adds --accept to a command that deploys a build. Pass the command's error through [AdviseAccept].
@@ -16,30 +17,25 @@ func AcceptFlag(f *flags.Set, a *judge.Accepted) {
 		"checks still apply", judge.CheckName)
 }
 
-var (
-	plainWord = regexp.MustCompile(`^[\w./:,=+-]+$`)
-	secretURL = regexp.MustCompile(`://.*[@?]|^--?(alert|heartbeat)-url`)
-)
+var secretURL = regexp.MustCompile(`://.*[@?]|^--?(alert|heartbeat)-url`)
 
-// AdviseAccept adds to an error the command that accepts its findings, if it has any. command has the words of the one that failed.
-// It never advises to accept that the players' clients stop working.
+// AdviseAccept adds to an error the command that accepts all its findings, if it has any. command has the words of the one that failed.
 func AdviseAccept(err error, command ...string) error {
-	names := strings.Join(slices.DeleteFunc(judge.Names(err), judge.RejectsClients), ",")
-	if names == "" {
+	findings := judge.Names(err)
+	if len(findings) == 0 {
 		return err
 	}
+	names, condition := strings.Join(findings, ","), "if that is intended"
+	if slices.ContainsFunc(findings, judge.RejectsClients) {
+		condition += ", and open pages may fail until they update"
+	}
 	if slices.ContainsFunc(command, secretURL.MatchString) { // the output may go to a log
-		return fmt.Errorf("%w\nif that is intended, repeat the command with --accept %s", err, names)
+		return fmt.Errorf("%w\n%s, repeat the command with --accept %s", err, condition, names)
 	}
 	end := len(command)
 	if i := slices.Index(command, "--"); i >= 0 {
 		end = i
 	}
 	words := slices.Concat(command[:end], []string{"--accept", names}, command[end:])
-	for i, w := range words {
-		if !plainWord.MatchString(w) {
-			words[i] = "'" + strings.ReplaceAll(w, "'", `'\''`) + "'"
-		}
-	}
-	return fmt.Errorf("%w\nif that is intended, run: %s", err, strings.Join(words, " "))
+	return fmt.Errorf("%w\n%s, run: %s", err, condition, display.Command(words...))
 }

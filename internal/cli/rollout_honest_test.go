@@ -104,8 +104,9 @@ func TestOnlyTypesInUseAreProtected(t *testing.T) {
 					return
 				}
 				m.rollout("", 1, "v1 v1 v1 g1")
-				if _, _, text := say("rollout", "--ops", m.url); strings.Count(text, c.refusal) != 1 || strings.Contains(text, "--accept") {
-					t.Errorf("want %q once, and no advice to accept it:\n%s", c.refusal, text)
+				if _, _, text := say("rollout", "--ops", m.url); strings.Count(text, c.refusal) != 1 ||
+					!strings.Contains(text, "open pages may fail until they update, run: limpet rollout --ops "+m.url+" --accept undecodable:reef\n") {
+					t.Errorf("want %q once, and the command that accepts it, with its cost:\n%s", c.refusal, text)
 				}
 				m.rollout("--accept undecodable:reef", 0, "v2 v2 v2 g1")
 				m.rollout("--undo", 0, "v1 v1 v1 g1")

@@ -8,12 +8,13 @@ import (
 
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/judge"
+	"github.com/limpet-games/limpet/internal/state/loss"
 )
 
 // silentFor is how long nobody must send a type before a build may remove it.
 const silentFor = 10 * time.Second
 
-// clientsAdvice follows findings about data that a build rejects. To accept them would only stop the players' games.
+// clientsAdvice follows findings about data that a build rejects. To accept them stops the players' games.
 const clientsAdvice = `open pages would stop working: keep what they send and read until they have updated (see "Clients" in the guide "Changing a live game")`
 
 // rejections returns a finding for each change by which the next build would reject a type that clients use, or take a shared
@@ -42,6 +43,9 @@ func (r *run) rejections(ctx context.Context, hosts []api.NodeReport) (found []j
 				}
 			}
 			found = append(found, f)
+			if x.Obsolete != "" {
+				r.obsolete[x.Kind] = append(r.obsolete[x.Kind], x.Obsolete)
+			}
 		}
 	}
 	return found
@@ -62,13 +66,13 @@ const keepName = `If it is renamed, give it its old name in the tag json:"OLD,re
 func describeRejection(x api.Rejection) string {
 	switch {
 	case x.Name == api.SharedState:
-		return fmt.Sprintf("%s. %s. If no client reads it, add to the kind: Obsolete: []string{%q}", x.Text, keepName, x.Obsolete)
+		return fmt.Sprintf("%s. %s. If no client reads it, add %q to Kind.Obsolete", x.Text, keepName, x.Obsolete)
 	case x.TypeRemoved:
 		return x.Text + ". Clients still send it, so keep its route"
 	case x.Obsolete == "":
 		return x.Text + ". Keep the field as it is, and add another"
 	}
-	return fmt.Sprintf("%s. %s. If it is not, add to the kind: Obsolete: []string{%q}", x.Text, keepName, x.Obsolete)
+	return fmt.Sprintf("%s. %s. If it is not, add %q to Kind.Obsolete", x.Text, keepName, x.Obsolete)
 }
 
 // checkFindings reports the accepted findings, once each, and returns the others as an error.
@@ -83,4 +87,12 @@ func (r *run) checkFindings(found []judge.Finding) error {
 		return fmt.Errorf("%w\n%s", err, clientsAdvice)
 	}
 	return err
+}
+
+// withObsolete ends a refusal with one line of code for each kind, which answers both the rehearsal and the check of the clients.
+func (r *run) withObsolete(refusal error) error {
+	if len(r.obsolete) == 0 {
+		return refusal
+	}
+	return &judge.Halt{Text: loss.WithObsolete(refusal.Error(), r.obsolete), Names: judge.Names(refusal)}
 }

@@ -65,6 +65,7 @@ type run struct {
 	began          time.Time
 	rehearsed      bool                        // the stored rooms have been checked
 	refusal        error                       // by that check; the plan may add to it
+	obsolete       map[string][]string         // by kind, the names with which Kind.Obsolete would answer the findings about clients
 	passed         []string                    // the IDs of the builds that hosts have rehearsed without a refusal
 	restartGateway RestartFunc                 // nil if gateways restart in place
 	cluster        api.Overview                // before it
@@ -73,7 +74,8 @@ type run struct {
 }
 
 func newRun(f Fleet, p Policy, report Report) *run {
-	return &run{Policy: p, fleet: f, client: f.client(), report: report, id: rand.Text(), began: time.Now(), plans: map[string]api.RestartState{}}
+	return &run{Policy: p, fleet: f, client: f.client(), report: report, id: rand.Text(), began: time.Now(),
+		plans: map[string]api.RestartState{}, obsolete: map[string][]string{}}
 }
 
 // Run rolls out a build. If the operator could accept what has halted it, [judge.Names] finds that in the error.
@@ -100,7 +102,7 @@ func (r *run) roll(ctx context.Context) (restarted []api.NodeReport, err error) 
 		err = r.plan(ctx, hosts)
 	}
 	if err := errors.Join(r.refusal, err); err != nil {
-		return nil, err
+		return nil, r.withObsolete(err)
 	}
 	gateways = r.planGateways(ctx, gateways)
 	if r.DryRun {

@@ -79,11 +79,6 @@ func (t *Tally) Advice() string {
 	for n := range t.names {
 		byKind[n.kind] = append(byKind[n.kind], n.data)
 	}
-	lines := []string{"Keep the old name (a field's in a tag such as `json:\"Old,renamed\"`), type and constants, or increase " +
-		"Kind.StateVersion and implement Upgrade. If the loss is intended, add the name to Kind.Obsolete:"}
-	for _, kind := range slices.Sorted(maps.Keys(byKind)) {
-		slices.Sort(byKind[kind])
-		lines = append(lines, fmt.Sprintf("  Obsolete: %#v, // in kind %s", byKind[kind], kind))
-	}
-	return strings.Join(lines, "\n")
+	return "Keep the old name (a field's in a tag such as `json:\"Old,renamed\"`), type and constants, or increase " +
+		"Kind.StateVersion and implement Upgrade. If the loss is intended, add the name to Kind.Obsolete:" + obsoleteLines(byKind)
 }
