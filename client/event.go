@@ -36,6 +36,9 @@ type Attached struct{ Facts }
 type Rewound struct {
 	Epoch    wire.Epoch
 	From, To wire.Seq
+	// LostInputs counts the durable inputs that are undone too, and are not sent again. It is 0 unless the store has gone back,
+	// as when an operator restores a backup.
+	LostInputs int
 }
 
 // Gap reports that the client missed messages From to To, or an unknown range if they are 0. The room sends its full

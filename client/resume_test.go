@@ -57,6 +57,29 @@ func TestResumeTakesUpWhereItWas(t *testing.T) {
 	})
 }
 
+func TestRestoreIsARewindAndNoViolation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := joined(t, nil)
+		m.send("1", "2")
+		m.conn.next()
+		m.conn.next()
+		m.conn.send(wire.Ack{Handle: 7, Applied: 2, Durable: 2},
+			wire.Attached{Handle: 7, Attach: wire.Attach{How: wire.HowRewound, Epoch: 2000, Incarnation: 1000, Applied: 1, Durable: 1}})
+		next[*Ack](t, m.log)
+		next[*Attached](t, m.log)
+		if e := next[*Rewound](t, m.log); e.LostInputs != 1 {
+			t.Errorf("rewound %+v, want one lost input", e)
+		}
+		m.log.mu.Lock()
+		defer m.log.mu.Unlock()
+		for _, e := range m.log.events {
+			if v, ok := e.(*Violation); ok {
+				t.Error(v.Text)
+			}
+		}
+	})
+}
+
 func TestRewindSendsAgainWhatIsUndone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := joined(t, nil)
@@ -305,9 +328,9 @@ func TestViolationsAreTold(t *testing.T) {
 		{"expecting what was not sent", []appender{wire.Expect{Handle: 7, Next: 9}}, "room expects input 9"},
 		{"epoch going back", []appender{wire.Attached{Handle: 7, Attach: wire.Attach{Epoch: 999, Incarnation: 1000}}}, "epoch decreased"},
 		{"another incarnation", []appender{wire.Attached{Handle: 7, Attach: wire.Attach{How: wire.HowRewound, Epoch: 1001, Incarnation: 1001}}}, "incarnation changed"},
-		{"durable going back", []appender{
+		{"durable going back within an epoch", []appender{
 			wire.Ack{Handle: 7, Applied: 2, Durable: 2},
-			wire.Attached{Handle: 7, Attach: wire.Attach{How: wire.HowRewound, Epoch: 1001, Incarnation: 1000, Applied: 1, Durable: 1}},
+			wire.Attached{Handle: 7, Attach: wire.Attach{How: wire.HowRewound, Epoch: 1000, Incarnation: 1000, Applied: 1, Durable: 1}},
 		}, "durable input decreased from 2 to 1"},
 		{"applied going back in a resume", []appender{
 			wire.Ack{Handle: 7, Applied: 2},

@@ -248,6 +248,9 @@ func (p *player) event(r *client.Room, e client.Event) {
 		}
 	case *client.Rewound:
 		p.tally.count(&p.tally.last.Rewound)
+		if e.LostInputs > 0 {
+			p.tally.fault(errors.New("the room has lost durable inputs"))
+		}
 	case *client.Gap:
 		p.tally.count(&p.tally.last.Missed)
 	case *client.Error:

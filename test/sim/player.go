@@ -111,8 +111,11 @@ func (p *player) openAs(mode wire.Mode, room string, data []byte, w *wiretap, on
 	}
 }
 
-// noteEvent records a client's event unless it is a frequent one. A protocol violation fails the run.
+// noteEvent records a client's event unless it is a frequent one. A protocol violation or the loss of a durable input fails the run.
 func (h *history) noteEvent(name, room string, e client.Event) {
+	if e, ok := e.(*client.Rewound); ok && e.LostInputs > 0 {
+		h.failf(name, "%s has lost %d inputs that were confirmed as durable", room, e.LostInputs)
+	}
 	switch e := e.(type) {
 	case *client.Message, *client.Shared, *client.Ack:
 	case *client.Violation:

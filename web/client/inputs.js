@@ -90,6 +90,7 @@ export class Inputs {
   /** Applies the counters of the room's host. After a restore they may be lower than before. */
   attach(applied, durable) {
     this.applied = applied;
+    this.durable = durable;
     this.#settle(durable);
     if (applied >= this.next) this.#adopt(applied + 1);
     this.rewind(applied + 1);

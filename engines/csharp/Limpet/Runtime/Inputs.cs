@@ -107,7 +107,7 @@ namespace Limpet
         /// <summary>Adopts the counters of the room's host, which are lower after a rewind.</summary>
         public void Attach(long applied, long durable)
         {
-            Applied = applied;
+            (Applied, Durable) = (applied, durable);
             Acknowledge(applied, durable);
             Rewind(applied + 1);
         }

@@ -107,6 +107,7 @@ func acknowledge(p_applied: int, p_durable: int) -> void:
 ## Adopts the counters of the room's host, which are lower after a rewind.
 func attach(p_applied: int, p_durable: int) -> void:
 	applied = p_applied
+	durable = p_durable
 	acknowledge(p_applied, p_durable)
 	rewind(applied + 1)
 
