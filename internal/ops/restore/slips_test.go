@@ -65,6 +65,19 @@ func TestRestoreToBeforeARollbackIsQuestioned(t *testing.T) {
 	}
 }
 
+func TestRestoreOfALostFieldIsNotQuestioned(t *testing.T) {
+	rollback := api.Change{Action: api.ActionRollback, Lost: map[string][]string{"profile": {"State.Visits"}}}
+	for _, c := range []struct {
+		target, field string
+		warnings      int
+	}{{"profile", "Visits", 0}, {"profile/ann", "Visits", 0}, {"profile", "Gold", 2}, {"profile", "", 2}, {"guild", "Visits", 2}} {
+		p := Plan{target: rollback, request: Request{Target: c.target, Field: c.field}}
+		if got := p.Warnings([]*FieldSum{{Field: c.field}}); len(got) != c.warnings {
+			t.Errorf("%+v: the warnings are %q", c, got)
+		}
+	}
+}
+
 func TestAdviceToForceAnUndoKeepsItsSelection(t *testing.T) {
 	for want, q := range map[string]Request{
 		"hero/ann --force":                {Target: "hero/ann"},
