@@ -187,7 +187,7 @@ func (t restoreTarget) needsOnlyRooms(ctx context.Context, r recovery.Request) (
 		return false, nil
 	}
 	ofCluster, err := recovery.IsOfCluster(ctx, r)
-	if t.usesRedis() {
+	if namesNothing := r.From == "" && errors.Is(err, recovery.ErrNoBackups); namesNothing || t.usesRedis() {
 		return ofCluster, err
 	}
 	return ofCluster, nil // the restore meets the error again, and keeps a new server from starting without rooms

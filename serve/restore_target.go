@@ -67,9 +67,10 @@ func (t restoreTarget) usesRedis() bool {
 // isBareStore reports whether the directory is the --data of hosts that run without serve.
 func (t restoreTarget) isBareStore() bool { return backup.HasStore(string(t.dir)) }
 
-// isServer reports whether the directory has, or has had, a server's data.
+// isServer reports whether the directory has, or has had, a server's data. What a failed restore has put there does not count.
 func (t restoreTarget) isServer() bool {
-	return t.dir.Has(datadir.ClusterKey) || t.dir.Has(datadir.StateFile) || t.dir.Has(datadir.Store)
+	hasData := t.dir.Has(datadir.ClusterKey) || t.dir.Has(datadir.Store)
+	return t.dir.Has(datadir.StateFile) || hasData && !t.dir.Has(datadir.RestoreFailed)
 }
 
 // findRedis implements [recovery.Request.FindRedis]. A server that runs without install has its flags only in its backups.

@@ -3,11 +3,17 @@
 package serve
 
 import (
+	"encoding/json"
 	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
+	"github.com/limpet-games/limpet/internal/backup/remote"
+	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/snapshot"
@@ -80,9 +86,71 @@ func TestRestoreFindsRedis(t *testing.T) {
 	if hasRoom(t, store, "other/later") {
 		t.Error("a room that is newer than the backup has stayed")
 	}
+	elsewhere := []string{"restore", args[5], "--backup-key", m.data.Path(datadir.BackupKey), "--redis", url, "--at", early, "--data", "other"}
+	m.run(0, "restored", elsewhere...)
+	if out := m.run(0, "which has no rooms", elsewhere...); strings.Contains(out, "previous data") {
+		t.Errorf("it promises a way back:\n%s", out)
+	}
 	m.serve(args...)
 	m.join(p.Guest(), earlyCount).play("v1", "")
 	m.backedUp()
+}
+
+// TestRestoreOfHostsThatWereStartedByHand has no installed settings, and no data directory.
+func TestRestoreOfHostsThatWereStartedByHand(t *testing.T) {
+	t.Parallel()
+	url, redis := storetest.StartRedis(t)
+	url += "?assume_durable=true"
+	m, ops := newMachine(t, variant{Version: "v1"}), freeAddr(t)
+	key, err := m.command("backup", "--new-key").Output()
+	must(t, err)
+	m.write("backup.key", key)
+	host := m.start("roomd", "--name", "host", "--gossip", freeAddr(t), "--link", freeAddr(t), "--ops", ops, "--redis", url,
+		"--backup-to", "backups", "--backup-key", "backup.key", "--backup-dir", t.TempDir())
+	host.logs("backups are up to date")
+	verdict := func(code string) (h api.NodeHealth, found api.Problem) {
+		wait.Until(t, "ps reports "+code, func() bool {
+			var o api.Overview
+			out, _ := m.command("ps", "--json", "--ops", "http://"+ops).Output()
+			if json.Unmarshal(out, &o) != nil || len(o.Hosts) == 0 || o.Hosts[0].Health == nil {
+				return false
+			}
+			h = *o.Hosts[0].Health
+			for _, found = range slices.Concat(h.Problems, h.Hints) {
+				if found.Code == code {
+					return true
+				}
+			}
+			return false
+		})
+		return h, found
+	}
+
+	redis.Kill()
+	must(t, redis.Restart())
+	host.logs(remote.ErrOtherServer.Error())
+	_, awaits := verdict("store_awaits_restore")
+	m.run(1, "found no backups", "restore")
+	if _, err := os.Stat(string(m.data)); err == nil {
+		t.Error("a restore without backups has created a data directory")
+	}
+	m.run(1, "--backup-key", "restore", "backups") // it must not make the next one take this machine for a server
+	_, advised, _ := strings.Cut(awaits.Do, " restore ")
+	advised, _, _ = strings.Cut(advised, " where a host runs")
+	cmd := exec.Command("sh", "-c", `"$0" restore `+advised, filepath.Join(m.home, "mygame"))
+	cmd.Dir, cmd.Env = t.TempDir(), m.env
+	if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), "\nrestored\n") {
+		t.Fatalf("%s: %v\n%s", awaits.Do, err, out)
+	}
+	if m.data.Has(datadir.BackupKey) {
+		t.Error("the restore has left the cluster's secrets")
+	}
+	after, _ := verdict("store_restored")
+	for _, p := range after.Problems {
+		if strings.HasPrefix(p.Code, "store_") || strings.HasPrefix(p.Code, "bucket_") {
+			t.Errorf("after the restore: %+v", p)
+		}
+	}
 }
 
 func TestRestoreRepairsTheEmbeddedStore(t *testing.T) {

@@ -22,6 +22,8 @@ type Record struct {
 	Since time.Time `json:"since"`
 	// Settled means that what the store still lacks is given up.
 	Settled bool `json:"accepted,omitempty"`
+	// Restored means that a restore has settled it.
+	Restored bool `json:"restored,omitempty"`
 }
 
 // ID hashes a store's [snapshot.Beat.Mark] to the size that gossip carries. It is never 0.

@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -13,13 +16,15 @@ import (
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/roomd"
+	"github.com/limpet-games/limpet/internal/sys/display"
 	"github.com/limpet-games/limpet/snapshot"
 )
 
 // backupFlags configure the remote backups of a cluster on Redis.
 type backupFlags struct {
 	roomd.BackupConfig
-	running roomd.Backups // set by start; nil without backups
+	running     roomd.Backups // set by start; nil without backups
+	restoreArgs string        // for the advice after a loss of the store
 }
 
 func (b *backupFlags) register(f *flags.Set) {
@@ -58,6 +63,7 @@ func (s *settings) startBackups(p *daemon.Wiring, node directory.NodeID, store s
 	if !b.isOn() || s.host.Isolated != nil { // the host of an isolated kind leaves them to its parent
 		return nil
 	}
+	b.restoreArgs = restoreArgs(s.flags, b.To)
 	b.Node, b.Store, b.Flags, b.Log, b.IsHeld = node, store, s.flags, p.Log, isHeld
 	if b.running, err = roomd.NewBackups(b.BackupConfig); err != nil {
 		return daemon.BadSetting(err)
@@ -83,4 +89,30 @@ func (s *settings) backupStatus() *api.Backups {
 		return &api.Backups{}
 	}
 	return &api.Backups{Remote: new(b.running.Status())}
+}
+
+// bucketSecrets matches the credentials and the token in a value of --backup-to.
+var bucketSecrets = regexp.MustCompile(`(://).*(@)|([?&]token=)[^&]*`)
+
+// restoreArgs returns the arguments that restore needs to find a host's backups and its Redis, with secrets masked. It leaves out
+// what the host has from variables, because restore reads those too, or finds them in the installed settings.
+func restoreArgs(f *flags.Set, to string) string {
+	given := f.Given()
+	given["backup-to"] = bucketSecrets.ReplaceAllString(to, "$1$3***$2")
+	var words []string
+	for _, name := range []string{"backup-to", "backup-key", "redis", "redis-ca", "redis-cert", "redis-key"} {
+		value := given[name]
+		if value == "" || f.FromEnv(name) {
+			continue
+		}
+		isPath := value != "***" && !strings.Contains(value, "://")
+		if abs, err := filepath.Abs(value); isPath && err == nil {
+			value = abs
+		}
+		if name != "backup-to" {
+			words = append(words, "--"+name)
+		}
+		words = append(words, value)
+	}
+	return display.Command(words...)
 }

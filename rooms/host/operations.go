@@ -63,6 +63,7 @@ func (s *settings) serveOperations(p *daemon.Wiring, h *engine.Host, store snaps
 			restart.checkBuild(l)
 			checkRoutes(l, h, s.failures)
 			health.CheckBackups(l, s.backupStatus())
+			l.RestoreArgs = s.backups.restoreArgs
 		},
 		Report: func(r *api.NodeReport) {
 			r.SetRooms(roomReports(h))

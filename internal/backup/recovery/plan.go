@@ -90,7 +90,7 @@ type origin struct {
 // Report is the result of a restore.
 type Report struct {
 	Dir      bool   // the whole data directory was restored
-	Replaced string // the file or the directory with the previous data, if that is kept
+	Replaced string // the file or the directory with the previous rooms, if those are kept
 	Notes    backup.Notes
 }
 
@@ -105,7 +105,7 @@ func NewPlan(ctx context.Context, r Request) (_ *Plan, err error) {
 		return p, nil
 	}
 	p.source, err = openSource(ctx, r)
-	if mayRepair := r.At.IsZero() && !r.TestCopy && backup.HasStore(r.Store); mayRepair && errors.Is(err, errNoBackups) {
+	if mayRepair := r.At.IsZero() && !r.TestCopy && backup.HasStore(r.Store); mayRepair && errors.Is(err, ErrNoBackups) {
 		p.noBackups = err
 		return p, nil
 	}
@@ -160,6 +160,10 @@ func (p *Plan) Apply(ctx context.Context) (r Report, err error) {
 	}
 	if err == nil && r.Dir {
 		r.Replaced, err = p.restoreDir(ctx, later.head)
+	}
+	if p.redis.URL != "" && r.Replaced != "" {
+		p.notes.Addf("The previous secrets and settings are in %s, which has no rooms.", r.Replaced)
+		r.Replaced = ""
 	}
 	r.Notes = p.notes
 	return r, err

@@ -62,6 +62,10 @@ const (
 // hostsWait outlasts the lease of a host that has just crashed, and the time in which running ones record a loss.
 const hostsWait = 5 * time.Second
 
+// hostsNotice is the time in which running hosts read that a loss is settled, and check their health again. Until then, they
+// refuse new rooms, and ask for a restore.
+const hostsNotice = 2 * time.Second
+
 var (
 	errNothingLost = errors.New("it has lost nothing, so nothing was changed\n" +
 		"to return every room to a backup, stop the game, and add --at TIME, or --at now for the newest")
@@ -136,7 +140,11 @@ func (p *Plan) restoreRedis(ctx context.Context, later laterBackups) error {
 			if err != nil {
 				return err
 			}
-			return p.continueBackups(ctx, store, later.head, result.UnderHosts)
+			err = p.continueBackups(ctx, store, later.head, result.UnderHosts)
+			if result.UnderHosts {
+				retry.Sleep(ctx, hostsNotice)
+			}
+			return err
 		})
 	})
 }

@@ -22,7 +22,8 @@ type source struct {
 	backups []remote.ID
 }
 
-var errNoBackups = errors.New("found no backups")
+// ErrNoBackups means that a request names no place with backups.
+var ErrNoBackups = errors.New("found no backups")
 
 // openSource lists the backups of a request, and fails if there are none. It leaves the key to the caller.
 func openSource(ctx context.Context, r Request) (s source, err error) {
@@ -38,13 +39,13 @@ func openSource(ctx context.Context, r Request) (s source, err error) {
 		s.from = offsite.DefaultOf(r.Dir)
 	}
 	if s.from == "" {
-		return s, fmt.Errorf("%w: name their bucket or directory, as it was given to --backup-to", errNoBackups)
+		return s, fmt.Errorf("%w: name their bucket or directory, as it was given to --backup-to", ErrNoBackups)
 	}
 	if s.Bucket, err = s.from.Open(); err != nil {
 		return s, err
 	}
 	if s.backups, err = remote.List(ctx, s.Bucket); err == nil && len(s.backups) == 0 {
-		err = fmt.Errorf("%w in %s: name it as it was given to --backup-to or to limpet backup", errNoBackups, s.Bucket)
+		err = fmt.Errorf("%w in %s: name it as it was given to --backup-to or to limpet backup", ErrNoBackups, s.Bucket)
 	}
 	return s, err
 }

@@ -113,7 +113,7 @@ func (r *refill) recordLoss(ctx context.Context, settled bool) error {
 		if loss.Store != id {
 			loss = storeloss.Record{Store: id, Since: r.first.Time}
 		}
-		loss.Settled, r.result.UnderHosts = settled, loss.Was != 0
+		loss.Settled, loss.Restored, r.result.UnderHosts = settled, settled, loss.Was != 0
 		if err := loss.Write(ctx, r.store, revision); !errors.Is(err, snapshot.ErrTableChanged) {
 			return err
 		}

@@ -33,6 +33,7 @@ var (
 		Do: "Stop the server that is outdated. If this one is right, run limpet backup --take-over, or give --backup-to another path."})
 	BucketOfOtherStore = condition(byHosts, api.Warning, "bucket_of_other_store", Condition{
 		Title: "The newest backup in the bucket is not of this Redis, so the hosts make none", Runbook: "LimpetBackupsFail",
+		causes: []*Condition{StoreAwaitsRestore},
 		Do: "If Redis has lost its data, restore that backup. If this Redis is right, stop any other server that uses the bucket and run " +
 			"the game's executable with backup --take-over --redis URL, or give --backup-to another path."})
 	NoBackups = condition(byComparison, api.Hint, "no_backups", Condition{
@@ -59,12 +60,16 @@ func (j *verdict) checkBackupsAreMade() {
 	}
 }
 
+// backupsResume is how long after a restore the status of the backups may still describe the lost store. The hosts first
+// elect one to make them.
+const backupsResume = 15 * time.Second
+
 // CheckBackups adds the problems of backups. b is nil if the node knows of none.
 func CheckBackups(l *Findings, b *api.Backups) {
 	if b != nil && len(b.Doubts) > 0 {
 		l.Found(SettingDoubtful, strings.Join(b.Doubts, "; "))
 	}
-	if b != nil && b.Remote != nil {
+	if b != nil && b.Remote != nil && time.Since(l.Restored) >= backupsResume {
 		checkBackupsWork(l, b.Remote)
 		checkBackupsFit(l, b.Remote)
 	}

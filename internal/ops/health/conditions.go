@@ -158,7 +158,7 @@ var (
 		Do:     "Compare the hosts' --redis or --data, and what those names resolve to. Restart the misconfigured hosts."})
 	StoreAwaitsRestore = condition(byHosts, api.Critical, "store_awaits_restore", Condition{
 		Title: "The store has lost its data: live rooms play on, and all others wait for a restore", Runbook: "LimpetStoreAwaitsRestore",
-		Do: "Leave the hosts running, and run limpet restore. " +
+		Do: "Leave the hosts running, and run limpet restore where a host runs. " +
 			"If there is no backup, run limpet accept-loss, and players start anew.",
 		doLocal: "Stop the server or its hosts, and run limpet restore. If there is no backup, run limpet accept-loss, and players start anew."})
 	StoreShared = condition(byHosts, api.Critical, "store_shared", Condition{
@@ -325,6 +325,9 @@ var (
 		Title:   "Writes do not wait for a Redis replica: a Redis failover can lose confirmed data",
 		Runbook: "LimpetReplicationAsync", causes: []*Condition{StoreVolatile},
 		Do: "Check the replica and its link (redis-cli info replication). Writes wait for it again as soon as it answers WAIT."})
+	StoreRestored = condition(byHosts, api.Hint, "store_restored", Condition{
+		Title: "The store was restored: live rooms have lost nothing, and the others are as in the backup", Runbook: "LimpetStoreAwaitsRestore",
+		Do: "Find out why the store lost its data. A trade between a live and a restored room may be doubled or lost."})
 	StoreRolledBack = condition(byHosts, api.Warning, "store_rolled_back", Condition{
 		Title: "The store rolled back by a few seconds: hosts have repeated their writes", Runbook: "LimpetStoreLostData",
 		Counts: "times", causes: []*Condition{StoreLostData},
@@ -396,7 +399,8 @@ var (
 	OriginalsKept = condition(byHosts, api.Hint, "originals_kept", Condition{
 		Title: "The store has copies of rooms that lost data in the last 7 days", Runbook: "LimpetDataLost",
 		Counts: "rooms", causes: []*Condition{DataLost},
-		Do: "limpet data changes names the deploy and the data. Restore it with limpet data restore KIND --before ID --field NAME before they expire."})
+		Do: "If you need that data and have not restored it yet, find the deploy with limpet data changes, and run " +
+			"limpet data restore KIND --before ID --field NAME. This hint ends when the copies expire."})
 	CallsFailed = condition(byHosts, api.Warning, "calls_failed", Condition{
 		Title: "Timers, replies or results have failed, and wait for a retry", Runbook: "LimpetCallsFailed", Counts: "rooms", byBuild: true,
 		Do: "limpet failed KIND/ROOM lists, retries and discards them. If one waits for a build that can read it, deploy one with the " +

@@ -41,6 +41,7 @@ func (m *meter) check(l *Findings, now time.Time) {
 		}
 	}
 	m.checkKeys(l, now)
+	m.checkStore(l, now)
 	m.checkRooms(l)
 	m.checkPlayers(l)
 	if m.sum("limpet_pressure_level") > 0 {
@@ -78,13 +79,23 @@ func (m *meter) checkKeys(l *Findings, now time.Time) {
 	})
 }
 
+// restoredWindow is how long a restore is reported. It outlasts the events of the loss that the restore has ended.
+const restoredWindow = 2 * eventWindow
+
+func (m *meter) checkStore(l *Findings, now time.Time) {
+	losses, recoveries := m.increase("limpet_host_store_losses_total"), m.increase("limpet_host_store_recoveries_total")
+	if now.Sub(l.Restored) < restoredWindow {
+		l.Found(StoreRestored, "")
+		losses -= m.increase("limpet_host_store_losses_total", "everything")
+	}
+	l.Counted(StoreLostData, max(0, losses-recoveries), 0, "")
+	l.Counted(StoreRolledBack, recoveries, 0, "")
+}
+
 func (m *meter) checkRooms(l *Findings) {
 	l.Counted(RoomsBroken, m.sum("limpet_rooms_broken"), 0, "")
 	l.Counted(RoomsStuck, m.sum("limpet_room_calls_hanging"), 0, "")
 	l.Counted(RoomsFrozen, m.sum("limpet_journal_frozen_rooms"), m.sum("limpet_rooms"), "")
-	recoveries := m.increase("limpet_host_store_recoveries_total")
-	l.Counted(StoreLostData, max(0, m.increase("limpet_host_store_losses_total")-recoveries), 0, "")
-	l.Counted(StoreRolledBack, recoveries, 0, "")
 	l.Counted(CheckpointsDamaged, m.increase("limpet_store_set_aside_total"), 0, "")
 	l.Counted(OriginalsKept, m.sum("limpet_store_originals"), 0, "")
 	l.Counted(CheckpointsRefused, m.increase("limpet_checkpoint_refused_total"), 0, "")

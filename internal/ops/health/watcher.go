@@ -27,10 +27,15 @@ import (
 type Findings struct {
 	Status     string // api.StatusOK unless set
 	LocalStore bool   // the node's store is a file, which needs other advice than Redis
-	node       string
-	found      []api.Problem
-	hints      []api.Problem
-	forbids    []api.Forbidden
+	// RestoreArgs is what limpet restore must be told on this host's machine, as words for a shell.
+	RestoreArgs string
+	// Restored is when a restore has refilled the store under this host, or zero. Set it before [CheckBackups].
+	Restored time.Time
+
+	node    string
+	found   []api.Problem
+	hints   []api.Problem
+	forbids []api.Forbidden
 }
 
 // Found adds a problem. detail supplements the condition's title.
@@ -170,8 +175,11 @@ func (w *Watcher) once(now time.Time) {
 	l := Findings{node: w.cfg.Self.Name(), Status: api.StatusOK}
 	w.check(&l, now)
 	for i := range l.found {
-		if c := conditionOf(l.found[i].Code); l.LocalStore && c.doLocal != "" {
+		switch c := conditionOf(l.found[i].Code); {
+		case l.LocalStore && c.doLocal != "":
 			l.found[i].Do = c.doLocal
+		case c == StoreAwaitsRestore && l.RestoreArgs != "":
+			l.found[i].Do = strings.Replace(c.Do, "limpet restore", "limpet restore "+l.RestoreArgs, 1)
 		}
 	}
 	all := w.lasting(l.found, now)

@@ -42,6 +42,8 @@ type storeLoss struct {
 	whole   []uint32  // IDs under which it has had all its data, or an operator has accepted it
 	since   time.Time // of the loss
 	givenUp time.Time // of the last loss that an operator has accepted
+	// restored is when this host has learned that a restore has ended the loss of the current store, or zero.
+	restored time.Time
 }
 
 func newStoreLoss(cfg *Config) *storeLoss {
@@ -56,6 +58,7 @@ func newStoreLoss(cfg *Config) *storeLoss {
 func (l *storeLoss) observe(id uint32) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.restored = time.Time{}
 	if !l.isLostLocked() {
 		l.since = time.Now()
 	}
@@ -197,6 +200,9 @@ func (l *storeLoss) adopt(r storeloss.Record) {
 	if l.cfg.Disposable {
 		return
 	}
+	if r.Restored && r.Store == l.current && l.isLostLocked() {
+		l.restored = time.Now()
+	}
 	l.whole = slices.DeleteFunc(l.whole, func(id uint32) bool { return id == r.Store || id == r.Was })
 	l.whole, l.since = recent.Append(l.whole, r.Was, maxWholeStores), r.Since
 	if r.Settled {
@@ -213,6 +219,13 @@ func (s *StoreHealth) CheckLoss() error {
 		return nil
 	}
 	return fmt.Errorf("lost at %s", l.since.UTC().Format(time.RFC3339))
+}
+
+// Restored returns when a restore has ended a loss that this host has run through, or the zero time.
+func (s *StoreHealth) Restored() time.Time {
+	s.loss.mu.Lock()
+	defer s.loss.mu.Unlock()
+	return s.loss.restored
 }
 
 // AcceptLoss lets all hosts create rooms again that the store has lost. It reports whether there was a loss to accept.
