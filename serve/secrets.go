@@ -84,7 +84,7 @@ func takeClusterKey(path string, log zerolog.Logger) error {
 	}
 	others, err := keyring.Adopt(path, given)
 	if len(others) > 0 {
-		log.Warn().Strs("ids", others).Msg("the cluster secret is that of the environment; earlier ones stay valid until limpet keys drop")
+		log.Warn().Strs("ids", others).Msg("the cluster secret is that of the environment; earlier ones stay valid until limpet keys --drop")
 	}
 	return err
 }

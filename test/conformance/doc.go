@@ -1,5 +1,5 @@
 // Package conformance checks that a client follows the client protocol. Its tests play the gateway from the scripts in
-// the directory scripts, on a virtual clock. docs/reference/conformance.md says how to test another client.
+// the directory scripts, on a virtual clock. README.md says how to test another client.
 //
 // # Scripts
 //

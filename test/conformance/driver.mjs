@@ -1,4 +1,4 @@
-// Drives the JavaScript client for the conformance suite, as docs/reference/conformance.md describes.
+// Drives the JavaScript client for the conformance suite, as README.md describes.
 import { createInterface } from 'node:readline';
 import { connect } from '../../web/client/limpet.js';
 

@@ -6,7 +6,7 @@ using System.Threading.Tasks;
 using Limpet;
 using Fields = System.Collections.Generic.Dictionary<string, object>;
 
-/// <summary>Drives the client for the conformance suite, as docs/reference/conformance.md describes.</summary>
+/// <summary>Drives the client for the conformance suite, as test/conformance/README.md describes.</summary>
 sealed class Driver
 {
     readonly List<Fields> outputs = new List<Fields>();

@@ -1,5 +1,5 @@
 extends SceneTree
-## Drives the addon for the conformance suite, as docs/reference/conformance.md describes.
+## Drives the addon for the conformance suite, as test/conformance/README.md describes.
 
 const FakeSocket := preload("fake_socket.gd")
 const MODES := ["join", "create", "joinOrCreate", "any", "spectate"]

@@ -31,7 +31,7 @@ func Adopt(path, given string) (others []string, err error) {
 	}
 	all, err := stepsToAdd(lines)
 	if err != nil {
-		return nil, fmt.Errorf("%s with the new secret: %w; start with the previous one, and run limpet keys drop", path, err)
+		return nil, fmt.Errorf("%s with the new secret: %w; start with the previous one, and run limpet keys --drop", path, err)
 	}
 	for _, s := range all {
 		if !slices.Contains(steps, s) {
