@@ -94,7 +94,7 @@ func TestLoadFillsInNewFields(t *testing.T) {
 		Price int
 	}
 	type cellar struct {
-		Coins   int `json:"Gold,renamed"`
+		Coins   int `json:"Gold,renamed"` //nolint:staticcheck // renamed is Limpet's option
 		Presses []press
 		Vats    map[string]*press
 		Spare   *press
