@@ -28,7 +28,7 @@ func (w *purses) kinds(*process) []rooms.Kind {
 		saved = func() rooms.Handler { return &purse[renamed]{coins: func(s *renamed) *int { return &s.Coins }} }
 	}
 	return []rooms.Kind{
-		{Name: "purse", New: saved, EmptyAfter: 20 * time.Second},
+		{Name: "purse", New: saved, EmptyAfter: 20 * time.Second, Durability: rooms.Checkpoint(time.Second)},
 		{Name: "journaled-purse", New: journaled, CreatedBy: rooms.Clients | rooms.Rooms, EmptyAfter: 20 * time.Second, Durability: rooms.Journal()},
 		{Name: "logged-purse", New: saved, EmptyAfter: 20 * time.Second, Durability: rooms.Journal()},
 	}
