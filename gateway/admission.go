@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/gateway/internal/ratelimit"
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // admission holds the gateway's limits on joins and resumes.

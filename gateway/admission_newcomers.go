@@ -5,9 +5,9 @@ import (
 	"math/rand/v2"
 
 	"github.com/limpet-games/limpet/internal/node/overload"
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // A connection counts as a player from its first join or resume until it closes. Only the first join needs a place in

@@ -8,9 +8,9 @@ import (
 	"runtime"
 	"testing"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	sys "github.com/limpet-games/limpet/internal/sys/socket"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // Players whose inputs a loop finds at once are read in batches. Long inputs take their connections off the loop while it

@@ -18,8 +18,8 @@ import (
 
 	"github.com/limpet-games/limpet/gateway/internal/socket/handshakes"
 	"github.com/limpet-games/limpet/internal/cluster/certs"
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // authority signs certificates for 127.0.0.1 in a directory.

@@ -3,8 +3,8 @@ package gateway
 import (
 	"github.com/limpet-games/limpet/gateway/internal/routing"
 	"github.com/limpet-games/limpet/gateway/internal/socket"
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // Rooms measure round trips and limit view times and ages themselves. The gateway only forwards.

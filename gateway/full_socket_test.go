@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // A socket that takes nothing is given up although little waits for it.

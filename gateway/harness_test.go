@@ -20,8 +20,8 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/link"
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 func TestMain(m *testing.M) {
@@ -159,7 +159,7 @@ type message struct {
 	body []byte
 }
 
-// fakeHost speaks wire/peer over a real link, as the test says.
+// fakeHost speaks internal/peer over a real link, as the test says.
 type fakeHost struct {
 	t    testing.TB
 	id   string

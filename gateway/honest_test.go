@@ -8,8 +8,8 @@ import (
 
 	"github.com/limpet-games/limpet/gateway/internal/lobby"
 	"github.com/limpet-games/limpet/gateway/internal/ws"
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // Each test in this file plays the honest client that looks most like the target of one of the gateway's defenses.

@@ -13,8 +13,8 @@ import (
 	"github.com/limpet-games/limpet/gateway/internal/ratelimit"
 	"github.com/limpet-games/limpet/internal/ops/guest"
 	"github.com/limpet-games/limpet/internal/ops/ticket"
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // authState is the state for identifying clients.

@@ -5,8 +5,8 @@ import (
 	"net"
 	"testing"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // plainListener hides that its connections are TCP, so that each is read by a goroutine of its own.

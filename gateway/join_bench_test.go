@@ -3,9 +3,9 @@ package gateway
 import (
 	"testing"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/internal/sys/process"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // BenchmarkJoin measures a join that needs a lookup, and the end of its membership, with the client and a fake host.

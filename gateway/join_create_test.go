@@ -3,8 +3,8 @@ package gateway
 import (
 	"testing"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 var createJoin = wire.Join{Ref: 1, Mode: wire.ModeCreate, Kind: "chat"}

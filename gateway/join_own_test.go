@@ -4,8 +4,8 @@ import (
 	"context"
 	"testing"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 func (d *fakeDirectory) PerUser(_ context.Context, kind string) (bool, error) {

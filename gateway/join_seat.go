@@ -9,8 +9,8 @@ import (
 
 	"github.com/limpet-games/limpet/gateway/internal/join"
 	"github.com/limpet-games/limpet/gateway/internal/ratelimit"
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // This file decides which member a join is, and whether it may have a new seat or only one that is its player's already.

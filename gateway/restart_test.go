@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // The gateway has no shared keys, so only its own key lets the next process accept the player's token.

@@ -7,8 +7,8 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/gateway/internal/resumetoken"
 	"github.com/limpet-games/limpet/gateway/internal/socket"
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // maxForged is the maximum number of invalid resume tokens per connection. Tokens of a retired key do not count,

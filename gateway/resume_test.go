@@ -11,9 +11,9 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/limpet-games/limpet/gateway/internal/resumetoken"
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 func TestResumeThroughAnotherGateway(t *testing.T) {

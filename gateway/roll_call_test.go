@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/cluster/rollcall"
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // Both causes close the connection with the same code, but a client can bring about the second with an earlier token.

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // batching is a directory whose batches locate all rooms but one.

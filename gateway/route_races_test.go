@@ -6,9 +6,9 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // wantCutOff checks that the connection is closed for a resume, and is told nothing before.

@@ -32,10 +32,10 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/limpet-games/limpet/gateway"
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/internal/testkit/simnet"
 	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -15,9 +15,9 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/limpet-games/limpet/gateway"
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/internal/sys/textfile"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // claims are the claims that this package reads.

@@ -1,8 +1,8 @@
 package reason
 
 import (
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // subjectMark stands for the variable part of a text.

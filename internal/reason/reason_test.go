@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // The literals in these tests are what releases send and expect. Do not update them after a rewording.

@@ -24,7 +24,7 @@ type accountRoom struct {
 	state struct {
 		Account signin.Account
 		Proofs  []string // the latest that have opened a session
-		Marked  bool     // a host of 0.12.0 has told gateways that the guest's secret has ended
+		Marked  bool     // stored by 0.12.0, once it had told gateways that the guest's secret has ended
 		Removed []string // the rooms of the latest logins that were removed, and not added again
 	}
 }
@@ -42,14 +42,14 @@ type (
 	openSession struct {
 		Key, Proof string
 		Login      signin.Login
-		Pending    *signin.Pending // nil from a host of 0.12.0
+		Pending    *signin.Pending // nil in a journal of 0.12.0
 	}
 	// openedSession is its response.
 	openedSession struct {
 		OthersEnded bool   // the sender must mark the user
 		Salt        string `json:",omitempty"` // the command's, or that of the earlier one which it repeats
 	}
-	// noteMark follows that mark, from a host of 0.12.0.
+	// noteMark follows that mark in a journal of 0.12.0.
 	noteMark struct{}
 	// unlinkLogin removes the login at a provider, if there is one, for the holder of the token with a key.
 	unlinkLogin struct{ Key, Provider string }

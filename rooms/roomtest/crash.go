@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/cluster/rollcall"
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // Crash simulates a crash of the room's host, followed by a failover. The

@@ -1,8 +1,8 @@
 package roomtest
 
 import (
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // gateway is a fake gateway that delivers the room's frames to players.

@@ -5,10 +5,10 @@ import (
 	"os"
 	"strconv"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // This file checks the limits that a store or a gateway enforces. The room itself enforces the others.

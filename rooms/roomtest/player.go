@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/route"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // Player is a simulated client. It must be used only from the test's goroutine.

@@ -35,7 +35,7 @@ func init() {
 // row also writes the file's first page, the freelist, the table's parent page and the tally.
 //
 // The rows form two halves. Rooms write to the current one until a flush begins. The halves then swap, and each room
-// changes over when it is flushed. So these hold, which all releases since 0.10.0 rely on when they read the table:
+// changes over when it is flushed. So these hold, which readers of the table rely on:
 //
 //  1. The records that a room's rows lack are all in one half, in the order of the rows' IDs.
 //  2. Any other record is already in its room's rows, or its key is no longer in spooled. Readers skip it.

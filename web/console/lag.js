@@ -16,8 +16,8 @@ $('player-trips').append(chart.element, none);
 /** @param {Event} e @returns {[number, number]} */
 const span = (e) => [Date.parse(e.time), Date.parse(e.time) + 1000 * (e.seconds ?? 0)];
 
-/** Nodes up to 0.10.0 send no detail, but their text ends with it in parentheses. @param {Event} e */
-const details = ({ detail, text = '' }) => detail ?? /; cause: [^(]*\((.*)\)$/s.exec(text)?.[1] ?? text;
+/** @param {Event} e */
+const details = ({ detail, text = '' }) => detail ?? text;
 
 /**
  * @param {{events: Event[], last_round_trip?: Event}} player events are oldest first; the last round trip precedes them

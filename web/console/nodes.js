@@ -14,7 +14,7 @@ import { bytes, count, ms, percent, rate, some, time, visible } from './text.js'
  * @typedef {{kind: string, state: string, node?: string, memory_bytes: number, deaths: number, last_death?: string}} Isolated
  * @typedef {{build: string, up_ms: number, sees: number, connections: number, players?: number, broken?: import('./rooms.js').Broken[], isolated?: Isolated[],
  *   clients?: {current?: string, minimum?: string, versions: Record<string, number>},
- *   build_since?: string, previous_build?: string, commit?: string, usage?: Usage, errors?: number, costs?: {kind: string, cost: import('./rooms.js').Cost}[]}} Report older nodes have no usage or costs
+ *   build_since?: string, previous_build?: string, commit?: string, usage?: Usage, errors?: number, costs?: {kind: string, cost: import('./rooms.js').Cost}[]}} Report
  * @typedef {{node: string, name: string, role: string, build: string, ops: string, link: string, gossip: string, cpu: number, memory: number, rooms: number, members: number,
  *   kinds?: string[], labels?: Record<string, string>, draining?: boolean, report?: Report, drain?: Drain, error?: string}} FleetNode
  * @typedef {import('./text.js').Amount} Amount
@@ -54,7 +54,7 @@ export function showStatus(status, x) {
   status.dataset.severity = x.status === 'ok' ? '' : x.severity;
 }
 
-/** Older nodes gossip only the percentage of their limit. @param {FleetNode | undefined} n */
+/** Of a node that has not reported, gossip has only the percentage of its limit. @param {FleetNode | undefined} n */
 const memoryOf = (n) => (n?.report?.usage ? bytes(n.report.usage.memory_bytes) + (n.memory ? ` (${n.memory} %)` : '') : percent(n?.memory));
 
 /** @param {Shown} x @param {number} numbers of columns between the status and the build */

@@ -113,7 +113,7 @@ function failedCalls({ room, failed_calls: calls = [] }, host) {
       order('Discard', 'failed/discard', host, () => discard(c), 'bad')]))];
 }
 
-/** Older hosts report no cost. @param {Live} r */
+/** A room that has just started has no cost. @param {Live} r */
 const costs = ({ cost: c }) => (c ? [
   fact('cpu, of one core', percent(c.cpu_percent)), fact('in game code', percent(c.code_percent)), fact('time per tick', c.tick_ms ? ms(c.tick_ms) : '–'),
   fact('state size', c.state_bytes ? bytes(c.state_bytes) : '–'), fact('sent', traffic(c.sent_bytes_per_second))] : []);

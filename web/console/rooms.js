@@ -1,5 +1,5 @@
 // Lists of kinds and rooms with their costs, and of the rooms that cannot run.
-import { Refused, query } from './api.js';
+import { query } from './api.js';
 import { $, Rows, blank, cells, say } from './dom.js';
 import { open } from './room.js';
 import { Sorted } from './sorted.js';
@@ -13,7 +13,7 @@ import { bytes, clock, count, ms, percent, rate, some, time, traffic, visible } 
 
 const MOST = 50; // rooms in a list
 
-/** Columns are named as in queries. Older hosts reject these. @type {Column[]} */
+/** Columns are named as in queries. @type {Column[]} */
 const COSTS = [
   { key: 'cpu', title: 'cpu', write: percent, about: 'time in game code and encoding, in percent of one core' },
   { key: 'code', title: 'game code', write: percent, about: 'time in game code, in percent of one core' },
@@ -75,10 +75,9 @@ export class RoomList {
 
   async refresh() {
     const request = ++this.#requests;
-    const all = await this.#ask(ROOMS).catch((err) => { if (!(err instanceof Refused && err.status === 400)) throw err; });
-    const a = all && !all.hosts.missing.length ? all : await this.#ask(ROOMS.filter((c) => !COSTS.includes(c)));
+    const a = await this.#ask(ROOMS);
     if (request !== this.#requests) return;
-    this.#table.show([...new Map([...a.rows, ...(all?.rows ?? [])].map((r) => [r.room, r])).values()], MOST);
+    this.#table.show(a.rows, MOST);
     const { answered, asked } = a.hosts;
     say(this.note, (a.matched > MOST ? `first ${MOST} of ${count(a.matched)} rooms` : some(a.matched, 'room')) + (answered < asked ? `; ${answered} of ${some(asked, 'host')} responded` : ''));
   }

@@ -2,10 +2,10 @@ package join
 
 import (
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // Action is what a gateway does in a step.

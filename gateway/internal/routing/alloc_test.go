@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 func TestPathDoesNotAllocate(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"github.com/limpet-games/limpet/gateway/internal/socket"
 	"github.com/limpet-games/limpet/internal/cluster/history"
 	"github.com/limpet-games/limpet/internal/cluster/link"
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // Client is a connection with its memberships.

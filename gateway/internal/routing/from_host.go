@@ -8,10 +8,10 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/gateway/internal/socket"
 	"github.com/limpet-games/limpet/internal/cluster/link"
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/internal/sys/prefetch"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // Messages from hosts are handled on their link's reader, so nothing here may block. Responses to joins are in join_route.go.

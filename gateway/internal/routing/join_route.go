@@ -6,9 +6,9 @@ import (
 
 	"github.com/limpet-games/limpet/gateway/internal/socket"
 	"github.com/limpet-games/limpet/internal/cluster/link"
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // This file is a route's part of a join: it sends Attach to the host, and handles Attached or Refused. Resumes,

@@ -7,9 +7,9 @@ import (
 
 	"github.com/limpet-games/limpet/gateway/internal/resumetoken"
 	"github.com/limpet-games/limpet/internal/cluster/history"
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // sessionState is the state of a session's attachment to its room:

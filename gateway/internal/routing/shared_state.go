@@ -7,8 +7,8 @@ import (
 
 	"github.com/limpet-games/limpet/gateway/internal/socket"
 	"github.com/limpet-games/limpet/internal/cluster/link"
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // A room's shared state arrives from its host in pieces, which the gateway forwards. If older state still waits for a full

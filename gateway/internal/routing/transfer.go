@@ -4,8 +4,8 @@ import (
 	"github.com/limpet-games/limpet/gateway/internal/resumetoken"
 	"github.com/limpet-games/limpet/gateway/internal/socket"
 	"github.com/limpet-games/limpet/internal/cluster/history"
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // A room may attach a member that it has transferred, to send its last responses. If that session breaks before the

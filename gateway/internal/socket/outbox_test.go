@@ -9,8 +9,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/limpet-games/limpet/gateway/internal/metrics"
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 func numbered(h wire.Handle, t wire.Type, n uint32, size int) *Frame {

@@ -34,7 +34,7 @@ const (
 	Patience = 15 * time.Second
 	// poll is the time between two reports of the leader, and between two reads of the other hosts.
 	poll = 2 * time.Second
-	// youth is how long after its start a host goes first in an election. A rolling upgrade stops the older hosts next, and
+	// youth is how long after its start a host goes first in an election. A rolling upgrade stops the other hosts next, and
 	// each new leader has to copy the whole store.
 	youth = 10 * time.Minute
 )

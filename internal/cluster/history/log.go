@@ -211,7 +211,7 @@ func sizeOf(e *Event) int {
 }
 
 // appendEvent encodes an event as u16 size | u64 time in µs | u64 member | str8 for each of its fields. An event
-// with measurements continues, where older builds do not read: u8 cause | u32 length, worst and round trip in 0.1 ms.
+// with measurements continues: u8 cause | u32 length, worst and round trip in 0.1 ms.
 func appendEvent(b []byte, e *Event, size int) []byte {
 	b = binary.BigEndian.AppendUint16(b, uint16(size))
 	b = binary.BigEndian.AppendUint64(b, uint64(e.Time.UnixMicro()))

@@ -78,7 +78,7 @@ func (l *Log) Load(r io.Reader) error {
 			switch err := binary.Read(r, binary.BigEndian, &began); err {
 			case nil:
 				l.began = time.UnixMicro(began)
-			case io.EOF: // an older build, which kept an hour
+			case io.EOF: // saved by an earlier release, which kept an hour
 				l.began = time.Now().Add(-time.Hour)
 				return nil
 			default:

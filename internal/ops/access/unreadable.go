@@ -13,7 +13,7 @@ import (
 // request is the request of callRules.
 type request struct {
 	Update
-	Count *int `json:"count,omitempty"` // of the sender's rows; since 0.12.0
+	Count *int `json:"count,omitempty"` // of the sender's rows
 }
 
 func (r *Rules) count() int {

@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/internal/testkit/wait"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // lostReplies is a store whose changes take effect and are not confirmed.

@@ -35,7 +35,7 @@ type RemoteBackups struct {
 	LimitBytes int64 `json:"limit_bytes,omitempty"`
 	Thinned    bool  `json:"thinned,omitempty"`
 
-	Check *BackupCheck `json:"check,omitempty"` // nil if serve is of 0.11.0
+	Check *BackupCheck `json:"check,omitempty"`
 
 	Damaged     []string `json:"damaged,omitempty"`      // some of what cannot be read from the store
 	Pending     []string `json:"pending,omitempty"`      // files, such as the build, that the newest backup has not waited for

@@ -78,7 +78,7 @@ type NodeReport struct {
 
 	Backups *Backups `json:"backups,omitempty"` // from the gateway of serve, or else from hosts on Redis
 
-	Clients *Clients `json:"clients,omitempty"` // only from gateways, since 0.11.0
+	Clients *Clients `json:"clients,omitempty"` // only from gateways
 
 	// Commit has the subject and time of the Git commit of Build, if they are known.
 	Commit string `json:"commit,omitempty"`

@@ -9,8 +9,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/limpet-games/limpet/internal/ops/guest"
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // maxLoginData leaves room in the claims for the user name, and for what a gateway adds.

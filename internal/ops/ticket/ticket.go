@@ -11,8 +11,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // Prefix starts every ticket, and never a JSON Web Token. It is followed by

@@ -1,8 +1,8 @@
 package actor
 
 import (
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // position determines where the member's output resumes, and counts the

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/codec"
 	"github.com/limpet-games/limpet/rooms/internal/failed"
@@ -14,7 +15,6 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/task"
 	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // Versions of the checkpoint format. A room with pending tasks or transfers is

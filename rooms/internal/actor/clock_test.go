@@ -6,8 +6,8 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // machine is a clock as time.Now reads it, whose wall part can be set.

@@ -6,11 +6,11 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/rooms/internal/cooldown"
 	"github.com/limpet-games/limpet/rooms/internal/route"
 	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // This file connects package cooldown to the Room. Poison keeps one action from restarting the room twice, and a cooldown

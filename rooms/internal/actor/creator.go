@@ -6,11 +6,11 @@ import (
 	"errors"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/rooms/internal/route"
 	"github.com/limpet-games/limpet/rooms/internal/stay"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // This file is for rooms that a player creates with settings; see rooms.OnCreate.

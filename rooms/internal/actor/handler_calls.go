@@ -7,11 +7,11 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/effect"
 	"github.com/limpet-games/limpet/rooms/internal/panics"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // Panic is the error of a room whose handler panicked.

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/rooms/internal/deadline"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // A room measures round trips itself, with probes that take the same path as

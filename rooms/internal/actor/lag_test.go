@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 func withRewind(c *Config) { c.Kind.MaxRewind = time.Second }

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 func TestKickIsConfirmedWhenDurable(t *testing.T) {

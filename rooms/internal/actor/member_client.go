@@ -1,8 +1,8 @@
 package actor
 
 import (
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // client returns what the gateway has added to the claims of a member that is

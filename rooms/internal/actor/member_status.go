@@ -3,8 +3,8 @@ package actor
 import (
 	"time"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // MemberStatus is a snapshot of a membership, for operators' queries. The host

@@ -1,8 +1,8 @@
 package actor
 
 import (
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // namedSeat returns the seat that a token's claims name, or "".

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // player is a client with its gateway's knowledge of it.

@@ -7,10 +7,10 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/rooms/internal/result"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // A room keeps a receipt for each command with an idempotency key. It never

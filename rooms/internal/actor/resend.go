@@ -3,8 +3,8 @@ package actor
 import (
 	"slices"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // When a gateway or a link fails, thousands of members may resume at the same

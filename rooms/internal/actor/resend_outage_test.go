@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 func TestNoLatestMessagePrecedesTheSyncAfterARewind(t *testing.T) {

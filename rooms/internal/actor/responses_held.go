@@ -3,9 +3,9 @@ package actor
 import (
 	"slices"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // A response leaves only once the state that gave it is durable. A journal sees to that for all output. Any other room holds

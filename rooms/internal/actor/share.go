@@ -5,10 +5,10 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/internal/state/statesync"
 	"github.com/limpet-games/limpet/rooms/internal/share"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // This file connects package share to the Room.

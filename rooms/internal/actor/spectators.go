@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/rooms/internal/admit"
 	"github.com/limpet-games/limpet/rooms/internal/spectate"
 	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // This file connects package spectate to the Room.
@@ -45,8 +45,7 @@ func (s spectatorPart) attach(p Port, a peer.Attach, v *admit.Verdict) {
 	s.r.feed.Attach(p, a)
 }
 
-// check returns an error if the attach cannot be served. It never returns
-// CodeBadRequest, by which gateways recognize older hosts, nor the reason for a
+// check returns an error if the attach cannot be served. It never returns the reason for a
 // close, which may be the result of the match.
 func (s spectatorPart) check(a peer.Attach) *wire.Error {
 	r := s.r

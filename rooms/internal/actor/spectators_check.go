@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/panics"
 	"github.com/limpet-games/limpet/rooms/internal/route"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // This file asks the handler whether a new spectator may watch: with rooms.OnSpectate, or else with the join.

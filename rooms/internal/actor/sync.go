@@ -3,7 +3,7 @@ package actor
 import (
 	"fmt"
 
-	"github.com/limpet-games/limpet/wire/peer"
+	"github.com/limpet-games/limpet/internal/peer"
 )
 
 // A Sync sends a member its full state in one burst, which may exceed the

@@ -7,7 +7,7 @@ import (
 )
 
 // maxPlainEdit is the size above which an edit is stored compressed. An edit has both versions of each list that it changes,
-// so it can be many times as large as its room's checkpoint. Hosts of 0.12.0 cannot undo such an edit in either form.
+// so it can be many times as large as its room's checkpoint.
 const maxPlainEdit = 4 << 20
 
 // setEdit sets what the operator has changed.

@@ -47,9 +47,9 @@ func newAdmitter(reg prometheus.Registerer, stats *callstats.Stats, kinds map[st
 		}
 	}
 	f := factory{reg}
-	a.calls = f.counters("limpet_admit_calls_total", "Calls of a kind's Admit function, by result.",
+	a.calls = f.counters("limpet_admit_calls_total", "Calls of a kind's routes for admission, by result.",
 		metric.By("kind", names...), metric.By("result", "admitted", "refused", "failed", "timeout", "canceled", "busy"))
-	a.took = f.histogram("limpet_admit_seconds", "Duration of the calls of a kind's Admit function.",
+	a.took = f.histogram("limpet_admit_seconds", "Duration of the calls of a kind's routes for admission.",
 		prometheus.ExponentialBuckets(0.001, 2, 14))
 	return a
 }

@@ -14,12 +14,12 @@ import (
 	"github.com/limpet-games/limpet/internal/cluster/link"
 	"github.com/limpet-games/limpet/internal/node/isolate"
 	"github.com/limpet-games/limpet/internal/node/overload"
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
 	"github.com/limpet-games/limpet/internal/sys/timer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // Config configures a Host. Zero values select the defaults.

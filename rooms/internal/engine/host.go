@@ -13,6 +13,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/cluster/clock"
 	"github.com/limpet-games/limpet/internal/ops/callstats"
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/internal/sys/recent"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/admit"
@@ -31,7 +32,6 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/stored"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // Host runs the rooms of one process. It starts rooms and serves the directory; everything else belongs to one of its

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/limpet-games/limpet/wire/peer"
+	"github.com/limpet-games/limpet/internal/peer"
 )
 
 const (

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/query"
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // measured says how many inputs it got, and then something that is not allowed.

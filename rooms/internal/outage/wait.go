@@ -28,7 +28,7 @@
 // all gateways in a roll call. A rewound room always asks, and any other room does if somebody is missing after 25 ms.
 //
 // Have all their inputs arrived? A gateway normally reports the last input that it has seen from a client. After a resume
-// it does not know that, and a gateway of 0.10.0 does not say. The room then sends the client two probes in turn. The
+// it does not know that. The room then sends the client two probes in turn. The
 // second echo arrives behind the resent inputs, unless the client's rate limit has held some back.
 //
 // A room also waits like this while the store does not take its journal, and when a gateway drains or restarts. That gateway
@@ -39,9 +39,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/rooms/internal/deadline"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // Phase is what a room holds back. The values are stored.

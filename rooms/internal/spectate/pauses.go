@@ -3,9 +3,9 @@ package spectate
 import (
 	"time"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/internal/sys/recent"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // Spectators learn of a pause when their picture stands still, which is after the delay. Pauses are not part of the

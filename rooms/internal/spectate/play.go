@@ -4,10 +4,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/rooms/internal/deadline"
 	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // Play ends a batch of events: it sends what has passed the delay. If eager is set,

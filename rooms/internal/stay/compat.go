@@ -1,13 +1,12 @@
 package stay
 
 import (
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
-// This file has what the nodes and the stored data of 0.10.0 and earlier need.
-// Their gateways do not pass on a token's epoch, and their hosts do not record the
-// epoch of an End. Without either, only generations tell stays apart.
+// This file has what the stored data of 0.10.0 and earlier needs. Its journals lack a token's
+// epoch, and its checkpoints that of an End. Without either, only generations tell stays apart.
 
 // Slack is the distance that rooms leave between the generations of one stay and
 // the next. Where an epoch is unknown, it allows for that many connections that
@@ -25,8 +24,8 @@ func tokenOf(a *peer.Attach) token {
 }
 
 // skippable returns how many of n generations a takeover may skip. A member in
-// transit must stay within Slack: a host of 0.10.0 that finishes its transfer takes
-// a higher generation for the number of the next stay.
+// transit must stay within Slack: where an epoch is unknown, a higher generation
+// counts as the number of the next stay.
 func (m *Member) skippable(n wire.Generation) wire.Generation {
 	if m.InTransit {
 		return 0

@@ -1,6 +1,6 @@
 package stay
 
-import "github.com/limpet-games/limpet/wire/peer"
+import "github.com/limpet-games/limpet/internal/peer"
 
 // This file decides joins that name a current member. A client sends a join again
 // until it has a response, and its attempts may arrive in any order.

@@ -3,8 +3,8 @@ package stay
 import (
 	"testing"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 func TestJoinsOfACurrentMember(t *testing.T) {

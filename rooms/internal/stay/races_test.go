@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // race is a model of one client whose attaches arrive in any order, any number of times, and whose responses may be lost.

@@ -3,8 +3,8 @@ package stream
 import (
 	"encoding/binary"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // Log is a ring buffer of the latest reliable messages and their

@@ -3,8 +3,8 @@ package stream
 import (
 	"testing"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 func TestReasonFollowsTheReleasedFrame(t *testing.T) {

@@ -5,9 +5,9 @@ package stream
 import (
 	"encoding/binary"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // Port carries a room's output to one gateway. It corresponds to one handle on

@@ -134,7 +134,7 @@ func (a *Incoming) seatFor(now time.Time, from wire.RoomID, o *SeatRequest, g Me
 	// This may be a late duplicate for a member that the room has forgotten. Its
 	// old tokens must not take the seat.
 	least := g.Stay
-	if o.ID != (wire.Instance{}) { // older hosts ignore the response's Stay
+	if o.ID != (wire.Instance{}) { // earlier releases have stored offers without an ID, which ignore the response's Stay
 		least = max(least, a.LeastStay(g.ID))
 	}
 	expectsLaterStay := x != nil && x.Member.Stay > g.Stay
@@ -143,7 +143,7 @@ func (a *Incoming) seatFor(now time.Time, from wire.RoomID, o *SeatRequest, g Me
 	case expectsLaterStay, missedLaterStay:
 		return nil, nil
 	case x != nil && x.Member.Stay == g.Stay:
-		if least < x.least { // the source room has migrated to an older host
+		if least < x.least { // a repeated offer without an ID
 			x.least, a.saved = least, a.commit.Unjournaled()
 		}
 		return x, nil
@@ -157,7 +157,7 @@ func (a *Incoming) seatFor(now time.Time, from wire.RoomID, o *SeatRequest, g Me
 
 // CreatedFor reports whether the request id created the room.
 func (a *Incoming) CreatedFor(id wire.Instance) bool {
-	return IsRequestID(id) && (a.CreatedBy == id || a.room.HasReceipt(id)) // older hosts keep a receipt
+	return IsRequestID(id) && (a.CreatedBy == id || a.room.HasReceipt(id)) // earlier releases have stored a receipt
 }
 
 // add reserves x if the room has a seat for it.

@@ -187,7 +187,7 @@ func (d *Outgoing) FinishSeats(q SeatRequest, a SeatResponse, err error) {
 	}
 	t.renewed = t.asked // the response may have been delayed
 	for _, no := range a.Refused {
-		if t.open { // an older host that has forgotten a member who arrived
+		if t.open { // the target has forgotten a member who arrived
 			d.removeMembers(t, []wire.MemberID{no.ID})
 		} else {
 			d.reject(t, []wire.MemberID{no.ID}, no.Text)

@@ -9,13 +9,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/codec"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/rooms/internal/stay"
 	"github.com/limpet-games/limpet/wire"
-	"github.com/limpet-games/limpet/wire/peer"
 )
 
 // zone is a checkpointed room with both sides of transfers. It notes what they ask of it.

@@ -1,4 +1,4 @@
-// Package peer, which games do not need, encodes and decodes the one-way messages about rooms that gateways and room
+// Package peer encodes and decodes the one-way messages about rooms that gateways and room
 // hosts exchange over a link. The link's kind byte selects the frame. The comment on each kind gives the layout of its
 // body, in the notation of package wire.
 //
