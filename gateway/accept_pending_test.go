@@ -163,6 +163,7 @@ func TestSocketsOfLoops(t *testing.T) {
 	n, ln := newNode(t), listen(t, 0)
 	n.addr = ln.Addr().String()
 	early := n.request(handshakes.Good + "\r\n")
+	defer early.nc.Close() // or the gateway would wait for it to go
 	runUntil(t, func(ctx context.Context) error { return n.Run(ctx, ln) })
 	early.response()
 	for _, c := range []*rawClient{early, n.greeted(), n.greeted()} {
