@@ -87,10 +87,10 @@ func ResultOf(e *wire.Error, why reason.Code) Result {
 	if result, known := resultsByReason[why]; known {
 		return result
 	}
-	switch {
-	case e.Code == wire.CodeNone:
+	switch e.Code {
+	case wire.CodeNone:
 		return NotThere
-	case e.Code == wire.CodeGraceOver, e.Code == wire.CodeReplaced:
+	case wire.CodeGraceOver, wire.CodeReplaced:
 		return MembershipLost
 	}
 	return Rejected

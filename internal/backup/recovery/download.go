@@ -114,5 +114,5 @@ func (p *Plan) unpackRooms(ctx context.Context, m remote.Manifest) error {
 	if p.forHosts && !p.req.RoomsOnly {
 		p.notes.Addf("The secrets of the hosts are in %s.", p.req.Dir.Path(datadir.Secrets))
 	}
-	return p.source.Repository.RestoreStore(ctx, m, p.staging.Path(datadir.Store))
+	return p.source.RestoreStore(ctx, m, p.staging.Path(datadir.Store))
 }
