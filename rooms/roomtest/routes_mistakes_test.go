@@ -124,6 +124,10 @@ func (withCommand) Command(rooms.Room, []byte) ([]byte, error)               { r
 func (withConfigure) Configure(rooms.Room, []byte) error                     { return nil }
 func (withTypedJoin) Join(rooms.Room, rooms.Member, Buy) error               { return nil }
 
+type withInputRoute struct{ rooms.Base }
+
+func (withInputRoute) Input(rooms.Room, rooms.Member, []byte) error { return nil }
+
 func TestMethodThatIsNoRouteIsRefused(t *testing.T) {
 	admitsAll := rooms.OnJoin(func(rooms.Handler, rooms.Room, rooms.Member, struct{}) error { return nil })
 	for name, c := range map[string]struct {
@@ -139,7 +143,9 @@ func TestMethodThatIsNoRouteIsRefused(t *testing.T) {
 		"Command":             {withCommand{}, nil, "rooms.OnCommand("},
 		"Configure":           {withConfigure{}, nil, "rooms.OnConfigure("},
 		"embedded":            {embedsJoin{}, nil, "rooms.OnJoin("},
-		"wrapped":             {&struct{ rooms.Handler }{struct{ rooms.Handler }{&withJoin{}}}, nil, "method Join"},
+		"wrapped":             {&struct{ rooms.Handler }{struct{ rooms.Handler }{&withJoin{}}}, nil, "declare it on the outer type too, and add"},
+		"typed":               {withTypedJoin{}, nil, "events: add rooms.OnJoin("},
+		"half an upgrade":     {withInputRoute{}, nil, "events: add rooms.OnInput("},
 		"beside a route":      {withJoin{}, []rooms.Route{admitsAll}, "rooms.OnJoin("},
 		"beside raw inputs":   {withJoin{}, []rooms.Route{onInput[[]byte]()}, "rooms.OnJoin("},
 		"only for spectators": {withJoin{}, []rooms.Route{rooms.OnSpectate(withJoin.Join)}, "rooms.OnJoin("},
@@ -148,6 +154,7 @@ func TestMethodThatIsNoRouteIsRefused(t *testing.T) {
 		"behind a route":        {withInput{}, []rooms.Route{onInput[[]byte]()}, ""},
 		"a route for inputs":    {&withJoin{}, []rooms.Route{rooms.OnInput((*withJoin).Join)}, ""},
 		"a route for creations": {withConfigure{}, []rooms.Route{rooms.OnCreate(withConfigure.Configure)}, ""},
+		"typed, behind a route": {withTypedJoin{}, []rooms.Route{admitsAll}, ""},
 		"a typed route":         {withTypedJoin{}, []rooms.Route{rooms.OnInput(withTypedJoin.Join)}, ""},
 	} {
 		k := rooms.Kind{Name: "k", New: func() rooms.Handler { return c.handler }, Routes: c.routes, OptionalSettings: true}

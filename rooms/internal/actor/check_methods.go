@@ -1,6 +1,7 @@
 package actor
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -60,7 +61,8 @@ func is[T any](h rooms.Handler) bool {
 }
 
 // checkUnrouted finds the methods that rooms called by their names until 0.13.0. One may check a password, so
-// it must not be ignored: it has to be a route, or a route that takes bytes has to be in its place.
+// it must not be ignored: it has to be a route, or a route that takes bytes has to be in its place. The same
+// goes for one whose signature has been changed, as long as the kind has no route of its role.
 func checkUnrouted(routes []rooms.Route, h rooms.Handler) error {
 	type (
 		room   = rooms.Room
@@ -81,24 +83,39 @@ func checkUnrouted(routes []rooms.Route, h rooms.Handler) error {
 		commander = interface {
 			Command(room, []byte) ([]byte, error)
 		}
+		messageRoute = interface {
+			Receive(room, string, []byte) ([]byte, error)
+		}
+		replyRoute = interface {
+			Reply(room, string, []byte, []byte, error)
+		}
 	)
+	t, v := reflect.TypeOf(h), reflect.ValueOf(h)
 	for _, m := range [...]struct {
-		has             bool
+		raw, wrapped    bool // the handler has the method of 0.13.0, or a handler that it embeds has
+		fits            bool // the handler has a method of that name that could be a route
 		role            route.Role
 		name, on, first string
 	}{
-		{is[joiner](h) || wraps[joiner](reflect.ValueOf(h), 0), route.Join, "Join", "OnJoin", ""},
-		{is[inputter](h) || wraps[inputter](reflect.ValueOf(h), 0), route.Input, "Input", "OnInput", "let it return an error, and "},
-		{is[requester](h), route.Request, "Request", "OnRequest", ""},
-		{is[receiver](h), route.Message, "Receive", "OnMessage", "let it take (r rooms.Room, from string, data []byte), and "},
-		{is[replier](h), route.Reply, "Reply", "OnReply", "let it take (r rooms.Room, to string, sent, reply []byte, err error), and "},
-		{is[commander](h), route.Command, "Command", "OnCommand", ""},
-		{is[interface{ Configure(room, []byte) error }](h), route.Configure, "Configure", "OnConfigure", ""},
+		{is[joiner](h), wraps[joiner](v, 0), takesMember(t.MethodByName("Join")), route.Join, "Join", "OnJoin", ""},
+		{is[inputter](h), wraps[inputter](v, 0), takesMember(t.MethodByName("Input")), route.Input, "Input", "OnInput", "let it return an error, and "},
+		{is[requester](h), false, false, route.Request, "Request", "OnRequest", ""},
+		{is[receiver](h), false, is[messageRoute](h), route.Message, "Receive", "OnMessage", "let it take (r rooms.Room, from string, data []byte), and "},
+		{is[replier](h), false, is[replyRoute](h), route.Reply, "Reply", "OnReply", "let it take (r rooms.Room, to string, sent, reply []byte, err error), and "},
+		{is[commander](h), false, false, route.Command, "Command", "OnCommand", ""},
+		{is[interface{ Configure(room, []byte) error }](h), false, false, route.Configure, "Configure", "OnConfigure", ""},
 	} {
-		if !m.has {
+		_, replaced := route.Untyped(routes, m.role)
+		switch {
+		case m.raw:
+		case m.wrapped:
+			m.first = "declare it on the outer type too, " + cmp.Or(m.first, "and ")
+		case m.fits: // any route of its role may call it
+			_, replaced = route.First(routes, m.role)
+			m.first = ""
+		default:
 			continue
 		}
-		_, replaced := route.Untyped(routes, m.role)
 		registered := slices.ContainsFunc(routes, func(r rooms.Route) bool {
 			return route.Route(r).Role() != route.Spectate && route.Route(r).IsMethod(m.name) // players must pass what spectators must
 		})
@@ -111,6 +128,11 @@ func checkUnrouted(routes []rooms.Route, h rooms.Handler) error {
 		}
 	}
 	return nil
+}
+
+// takesMember reports whether a method exists, and takes a room, a member and data.
+func takesMember(m reflect.Method, exists bool) bool {
+	return exists && m.Type.NumIn() == 4 && m.Type.In(1) == reflect.TypeFor[rooms.Room]() && m.Type.In(2) == reflect.TypeFor[rooms.Member]()
 }
 
 // wraps reports whether v embeds an interface, such as rooms.Handler, whose value is a T. That interface hides T's method.
