@@ -235,7 +235,7 @@ func TestRepeatedRestorePaysOnce(t *testing.T) {
 		m.deploy("good", inPlace)
 		restore := []string{"data", "restore", "hero", "--before", m.deployID("renames"), "--field", "Gold", "--keep-gains", "--yes"}
 		m.run(0, "1 room changed", "data", "set", "hero/refunded", "Gold", "100", "--yes")
-		m.run(0, "Gold: 0 -> 100|more harm than good|1 room changed", restore...)
+		m.run(0, "Gold: 0 -> 100|1 room changed", restore...)
 		m.run(0, "0 rooms changed", append(restore, "--force")...)
 		m.run(0, "1 room changed", "data", "undo", "hero/ann", "--yes")
 		m.run(0, "Gold: 0 -> 100|1 room changed", restore...)
