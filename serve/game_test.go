@@ -71,7 +71,7 @@ func (v variant) run() {
 	}
 	signalCanary = 0
 	signin.InProgram = v.Accounts
-	if !slices.Contains(os.Args, "-") && !slices.Contains(os.Args, "ps") {
+	if !slices.Contains(os.Args, "-") && !slices.Contains(os.Args, "ps") && !slices.Contains(os.Args, "--json") {
 		fmt.Println("the banner of a library")
 	}
 	Main(Game{Name: v.Name, Version: v.Version, Commit: v.Commit, Notices: "the licences\n", Pages: fstest.MapFS{

@@ -354,9 +354,9 @@ func TestACopyBringsBackWhatARollbackLoses(t *testing.T) {
 	m.upload("mygame", variant{Version: "v3"})
 	m.run(0, "build v3 is running", "rollout", "--watch-for", "1ms")
 	var list api.ChangeList
-	if err := json.Unmarshal([]byte(m.run(0, "rollback", "data", "changes", "--json")), &list); err != nil {
-		t.Fatal(err)
-	}
+	out, err := m.command("data", "changes", "--json").Output()
+	must(t, err)
+	must(t, json.Unmarshal(out, &list))
 	m.run(0, "1 room changed", "data", "restore", "count", "--before", list.Changes[1].ID, "--yes")
 	ann.play("v3", "")
 }

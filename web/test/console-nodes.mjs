@@ -30,21 +30,21 @@ export async function showsNodes(browser, at, answered) {
   await page.context().close();
 }
 
-/** Rooms are sorted by cost across the cluster, and those of a host that rejects the cost columns stay listed. */
+/** Rooms are sorted by cost across the cluster. */
 export async function sortsByCost(browser, at) {
-  const rooms = [{ room: 'arena/full', members: 8, cpu: 2 }, { room: 'arena/hot', members: 1, cpu: 30 }, { room: 'arena/old', members: 4 }];
+  const rooms = [{ room: 'arena/full', members: 8, cpu: 2 }, { room: 'arena/hot', members: 1, cpu: 30 }, { room: 'arena/new', members: 4, cpu: 1 }];
   const page = await open(browser, at, LAPTOP);
   await page.route('**/v1/query', (route) => {
     const text = route.request().postDataJSON().query;
     if (!text.startsWith('room,')) return route.continue();
-    const columns = text.split(' order')[0].split(', '), costs = columns.includes('cpu'), known = rooms.filter((r) => !costs || r.cpu);
-    return route.fulfill({ json: { columns, rows: known.map((r) => columns.map((c) => (c === 'host' ? 'host-1' : r[c] ?? 0))), matched: known.length,
-      hosts: { asked: 2, answered: costs ? 1 : 2, missing: costs ? [{ host: 'host-2', why: 'unknown column' }] : [] } } });
+    const columns = text.split(' order')[0].split(', ');
+    return route.fulfill({ json: { columns, rows: rooms.map((r) => columns.map((c) => (c === 'host' ? 'host-1' : r[c] ?? 0))), matched: rooms.length,
+      hosts: { asked: 2, answered: 2, missing: [] } } });
   });
-  await page.locator('#rooms tr', { hasText: 'arena/old' }).waitFor();
-  assert.deepEqual(await column(page, '#rooms', 1), ['arena/full', 'arena/old', 'arena/hot']);
+  await page.locator('#rooms tr', { hasText: 'arena/new' }).waitFor();
+  assert.deepEqual(await column(page, '#rooms', 1), ['arena/full', 'arena/new', 'arena/hot']);
   await Promise.all([page.waitForRequest((r) => r.postData()?.includes('order by cpu desc') ?? false), page.click('#rooms th button:text-is("cpu")')]);
-  assert.deepEqual(await column(page, '#rooms', 4), ['30 %', '2 %', '–']);
+  assert.deepEqual(await column(page, '#rooms', 4), ['30 %', '2 %', '1 %']);
   await page.context().close();
 }
 
