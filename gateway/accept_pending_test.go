@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"strconv"
+	"sync"
 	"testing"
 	"time"
 
@@ -211,4 +212,39 @@ func TestSendBufferOverTLS(t *testing.T) {
 	if want := 2 * n.limits.SendBuffer; err != nil || got != want { // the kernel doubles it
 		t.Errorf("send buffer of %d bytes (%v), want %d", got, err, want)
 	}
+}
+
+// A player is pinged while she can still play. If she returns before the restart has failed, she waits and is not refused.
+func TestReturningPlayersWaitInTheListenersQueue(t *testing.T) {
+	g, h := start(t, func(c *Config) { c.timeouts.pathCheck = never }), startHost(t, "host#1")
+	g.dir.put(h.at(room, 5))
+	p := g.connect()
+	p.join(h, 5)
+	checked, pong := false, p.ws.PingHandler()
+	p.ws.SetPingHandler(func(data string) error {
+		checked = checked || (data != "" && !g.Draining())
+		return pong(data)
+	})
+	var restart sync.WaitGroup
+	restart.Go(func() { g.Vacate(t.Context()) })
+	if code := p.closed(); code != int(wire.CloseShutdown) || !checked {
+		t.Errorf("closed with %d; checked before: %v", code, checked)
+	}
+	returned := make(chan error, 1)
+	go func() {
+		ws, _, err := g.dialer().Dial(g.url, nil)
+		if err == nil {
+			err = ws.Close()
+		}
+		returned <- err
+	}()
+	must(t, p.ws.Close()) // it ends the gateway's linger
+	restart.Wait()
+	select {
+	case err := <-returned:
+		t.Fatalf("the gateway has answered a client that should wait: %v", err)
+	case <-time.After(50 * time.Millisecond):
+	}
+	g.Reopen()
+	must(t, <-returned)
 }

@@ -286,6 +286,7 @@ func TestBackupsOutliveTheirDirectory(t *testing.T) {
 		inWorld(t, func(t *testing.T, w *world) {
 			a := w.start("a#1")
 			time.Sleep(90 * time.Second)
+			synctest.Wait() // for what the host does at this instant
 			must(t, os.RemoveAll(a.cfg.Dir.Path(removed)))
 			time.Sleep(remote.Interval + time.Second)
 			w.wantHead("a", 1)
