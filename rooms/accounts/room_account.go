@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/ops/guest"
 	"github.com/limpet-games/limpet/internal/ops/signin"
 	"github.com/limpet-games/limpet/internal/sys/recent"
 	"github.com/limpet-games/limpet/rooms"
@@ -24,7 +23,7 @@ type accountRoom struct {
 	state struct {
 		Account signin.Account
 		Proofs  []string // the latest that have opened a session
-		Marked  bool     // stored by 0.12.0, once it had told gateways that the guest's secret has ended
+		Marked  bool     // see noteMark
 		Removed []string // the rooms of the latest logins that were removed, and not added again
 	}
 }
@@ -42,15 +41,13 @@ type (
 	openSession struct {
 		Key, Proof string
 		Login      signin.Login
-		Pending    *signin.Pending // nil in a journal of 0.12.0
+		Pending    *signin.Pending // for nil, see endGuestSession
 	}
 	// openedSession is its response.
 	openedSession struct {
 		OthersEnded bool   // the sender must mark the user
 		Salt        string `json:",omitempty"` // the command's, or that of the earlier one which it repeats
 	}
-	// noteMark follows that mark in a journal of 0.12.0.
-	noteMark struct{}
 	// unlinkLogin removes the login at a provider, if there is one, for the holder of the token with a key.
 	unlinkLogin struct{ Key, Provider string }
 	// unlinkedLogin is its response.
@@ -202,9 +199,8 @@ func (a *accountRoom) open(r rooms.Room, in openSession) (out openedSession, err
 	a.keep(r, in.Login) // the claim's reply may still be on its way
 	if in.Pending != nil {
 		out.Salt = in.Pending.Salt
-	} else { // nobody will confirm this session, so the guest's secret ends now
-		out.OthersEnded = !a.state.Marked
-		account.Sessions = slices.DeleteFunc(account.Sessions, func(s signin.Session) bool { return s.Key == guest.KeyOf(r.Name()) })
+	} else {
+		out.OthersEnded = a.endGuestSession(r)
 	}
 	var same []int
 	for i, s := range account.Sessions {
@@ -242,11 +238,6 @@ func (a *accountRoom) confirm(_ rooms.Room, in signin.ConfirmSession) (signin.Ac
 		s.Pending = nil
 	}
 	return a.state.Account, nil
-}
-
-func (a *accountRoom) marked(rooms.Room, noteMark) (any, error) {
-	a.state.Marked = true
-	return nil, nil
 }
 
 func (a *accountRoom) end(_ rooms.Room, in signin.EndSessions) (signin.Account, error) {

@@ -105,7 +105,7 @@ func NewPlan(ctx context.Context, r Request) (_ *Plan, err error) {
 		return p, nil
 	}
 	p.source, err = openSource(ctx, r)
-	if mayRepair := r.At.IsZero() && !r.TestCopy && backup.HasStore(r.Store); mayRepair && errors.Is(err, ErrNoBackups) {
+	if errors.Is(err, ErrNoBackups) && r.mayRepair() {
 		p.noBackups = err
 		return p, nil
 	}
@@ -118,6 +118,12 @@ func NewPlan(ctx context.Context, r Request) (_ *Plan, err error) {
 	p.Bucket, p.isCarried = p.source.Bucket, p.source.from.HasOwnKey()
 	p.Backup, err = p.source.choose(r.At)
 	return p, err
+}
+
+// mayRepair reports whether the present store can serve instead of a backup: the server itself is to get its latest state.
+func (r Request) mayRepair() bool {
+	wantsLatest := r.At.IsZero()
+	return wantsLatest && !r.TestCopy && backup.HasStore(r.Store)
 }
 
 // isChosen reports whether the operator has asked for a certain backup, to which every room is to return: by its time, or as

@@ -23,8 +23,6 @@ func buildAfter(in *Inheritance, name string, now time.Time) *Build {
 	switch {
 	case in == nil:
 		return &Build{Name: name, Since: now}
-	case in.Build == nil: // from an older release
-		return &Build{Name: name, Since: now, New: true}
 	case in.Build.Name == name:
 		return in.Build
 	}

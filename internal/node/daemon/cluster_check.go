@@ -8,13 +8,11 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/rs/zerolog"
-
 	"github.com/limpet-games/limpet/internal/node/flags"
 )
 
-// registerLabel adds --cluster. Unlike other values, the label is not trimmed: earlier releases kept the white space,
-// so trimming it would split a cluster during an upgrade.
+// registerLabel adds --cluster. Unlike other values, the label is not trimmed: the running nodes may have the white space too,
+// and would ignore a node without it.
 func (c *ClusterFlags) registerLabel(f *flags.Set) {
 	c.Cluster = "limpet"
 	help := "cluster label; nodes with another label are ignored"
@@ -34,16 +32,6 @@ func (c *ClusterFlags) registerLabel(f *flags.Set) {
 // check rejects settings with which the process would not find its cluster.
 func (c *ClusterFlags) check(self Self) error {
 	return unlessRunning(c.validate(), self.Inherited != nil || c.Proves != "", self.Log)
-}
-
-// unlessRunning handles the error of a setting that earlier releases accepted. On a fresh start it returns err. A
-// running node that performs a handover or starts an isolated kind only logs a warning.
-func unlessRunning(err error, running bool, log zerolog.Logger) error {
-	if err != nil && running {
-		log.Warn().Err(err).Msg("this setting will be rejected at the next start")
-		return nil
-	}
-	return err
 }
 
 func (c *ClusterFlags) validate() error {

@@ -28,11 +28,7 @@ func reached[T any](all []dispatch.Result[T], add func(*T)) api.Reached {
 	r := api.Reached{Asked: len(all), Missing: []api.Unreached{}}
 	for i := range all {
 		if a := &all[i]; a.Err != nil {
-			m := a.Missing()
-			if dispatch.IsUnsupported(a.Err) {
-				m.Why = "it runs an older release that does not support this command"
-			}
-			r.Missing = append(r.Missing, m)
+			r.Missing = append(r.Missing, a.Missing())
 		} else {
 			r.Answered++
 			add(&a.Value)

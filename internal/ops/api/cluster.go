@@ -61,7 +61,7 @@ type NodeReport struct {
 	Kinds       []string `json:"kinds,omitempty"`
 	Draining    bool     `json:"draining,omitempty"`
 	Connections int      `json:"connections"`
-	Players     *int     `json:"players,omitempty"` // the people on those connections; nil from hosts, and from 0.10.0
+	Players     *int     `json:"players,omitempty"` // the people on those connections; nil from hosts
 	RoomCount   int      `json:"room_count"`
 	Members     int      `json:"members"`
 

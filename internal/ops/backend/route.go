@@ -45,8 +45,8 @@ func atRoom[O, A any](ctx context.Context, rooms Finder, find directory.Request,
 		case errors.As(err, new(*dispatch.NotSentError)):
 			find.Not = at.Node
 		case dispatch.IsUnsupported(err):
-			return a, &wire.Error{Code: wire.CodeUnavailable, RetryMS: 2000, Text: "the room's host runs an older " +
-				"release that does not support this request: finish the rollout"}
+			return a, &wire.Error{Code: wire.CodeUnavailable, RetryMS: 2000, Text: "the release of the room's host " +
+				"does not support this request: finish the rollout"}
 		case code == wire.CodeNoRoom && reason.Of(err) != reason.RoomClosed:
 			// The room has left that host; only the directory knows whether it still exists.
 			find.Not, find.After = at.Node, at.Epoch

@@ -66,8 +66,7 @@ const (
 	settledSuffix = "s"
 )
 
-// text returns the token up to its signature. The optional fields extend CHECKED, because nodes of 0.12.0 recognize a
-// session by its four parts. They read such a token as checked at revision 0.
+// text returns the token up to its signature. The optional fields extend CHECKED, because Parse recognizes a session by its four parts.
 func (t Token) text() string {
 	text := t.Secret + "." + t.User + "." + strconv.FormatUint(t.Checked, 10)
 	if t.Settled && t.Aside.Len() > 0 {

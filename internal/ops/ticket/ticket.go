@@ -40,7 +40,7 @@ type Grant struct {
 
 	// Room names can be reused, but a ticket is valid for only one room. Incarnation identifies that room if it existed
 	// when the ticket was issued. Otherwise the ticket may create a room, unless the name has had an incarnation later
-	// than After. Tickets of older releases have neither field.
+	// than After. A ticket may have neither field.
 	Incarnation wire.Incarnation `json:"incarnation,omitempty"`
 	After       wire.Incarnation `json:"after,omitempty"`
 }

@@ -34,7 +34,7 @@ const (
 // Marks added in minor version 3 of the protocol. Wide integers are sent as
 // strings, because at least one of them exceeds 2^53.
 const (
-	markSmoothArray = 8   // its elements are interpolated; older clients would misread markSmooth here
+	markSmoothArray = 8   // its elements are interpolated
 	markWideInner   = 32  // the keys of a nested map
 	markWideKeys    = 64  // the keys of its map
 	markWideValues  = 128 // its values

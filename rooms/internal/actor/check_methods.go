@@ -132,7 +132,11 @@ func checkUnrouted(routes []rooms.Route, h rooms.Handler) error {
 
 // takesMember reports whether a method exists, and takes a room, a member and data.
 func takesMember(m reflect.Method, exists bool) bool {
-	return exists && m.Type.NumIn() == 4 && m.Type.In(1) == reflect.TypeFor[rooms.Room]() && m.Type.In(2) == reflect.TypeFor[rooms.Member]()
+	const params = 4 // the receiver, the room, the member and its data
+	if !exists || m.Type.NumIn() != params {
+		return false
+	}
+	return m.Type.In(1) == reflect.TypeFor[rooms.Room]() && m.Type.In(2) == reflect.TypeFor[rooms.Member]()
 }
 
 // wraps reports whether v embeds an interface, such as rooms.Handler, whose value is a T. That interface hides T's method.

@@ -24,7 +24,7 @@ type effects struct {
 	// writer is the build that has written the journal up to the current entry, or "" if it writes no records.
 	writer string
 
-	older bool // that entry is from a release without records
+	unrecorded bool // that entry is from a release without records
 
 	replay   *effect.Replay // nil unless the room is replaying
 	closed   bool           // the journal has all effects of the event that is being replayed

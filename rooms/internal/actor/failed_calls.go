@@ -94,12 +94,9 @@ func (f failedPart) keeps(p Poison, d *delivery) (keeps, tried bool) {
 	if !f.fits(len(d.Sent) + len(d.Data)) {
 		return false, false
 	}
-	if e := r.effects; e != nil && e.replay != nil && e.older { // skip what that release has skipped
-		if !r.skipsCall(p) {
-			return false, false
-		}
-		r.markSkipped(p)
-		return true, true
+	if r.replaysUnrecorded() {
+		skipped := r.skipAsBefore(p)
+		return skipped, skipped
 	}
 	if r.isPoison(p.passed()) || f.takePoison(p) {
 		return true, true

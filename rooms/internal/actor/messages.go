@@ -300,14 +300,16 @@ func (m *messaging) reply(e *mail.Event, sent mail.Message) {
 	if err != nil {
 		m.count(&m.counts.Failed)
 	}
+	mayBeKept := e.Skipped || len(m.lostRoutes) > 0 // as a failed call, for another build
+	isForHandler := sent.Service == mail.Game && (r.handles(route.Reply) || mayBeKept)
 	switch {
 	case sent.Service == mail.Transfer:
 		if err := r.transfers.out.Resolve(e, sent.Data); err != nil {
 			r.log.Error("outcome of an unknown transfer", "room", e.Peer.Room, "err", err)
 		}
-	case sent.Service == mail.Game && (r.handles(route.Reply) || e.Skipped || len(m.lostRoutes) > 0) && r.runs():
+	case isForHandler && r.runs():
 		d := deliveryOfReply(e, &sent)
-		if e.Skipped || len(m.lostRoutes) > 0 {
+		if mayBeKept {
 			d.Shape = m.shapeOf(sent.Data)
 		}
 		if e.Skipped {

@@ -46,7 +46,7 @@ type part interface {
 // eachPart calls f for the parts that the room uses, or for all of them. It is the
 // only list of parts. A part may rely on those before it having had their turn.
 func (r *Room) eachPart(all bool, f func(part)) {
-	if all || r.cfg.HidesOutages || r.outage != nil || !r.followUntil.IsZero() {
+	if all || r.dealsWithOutages() {
 		f(outages{r})
 	}
 	if all || r.effects != nil {
@@ -85,6 +85,12 @@ func (r *Room) eachPart(all bool, f func(part)) {
 	if all || r.runsUntil != 0 {
 		f(lastingPart{r})
 	}
+}
+
+// dealsWithOutages reports whether the room uses the part outages.
+func (r *Room) dealsWithOutages() bool {
+	hasHadOutage, expectsFollowers := r.outage != nil, !r.followUntil.IsZero()
+	return r.cfg.HidesOutages || hasHadOutage || expectsFollowers
 }
 
 // The first argument of eachPart.

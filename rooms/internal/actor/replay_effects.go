@@ -111,7 +111,7 @@ func (p replayer) run() error {
 			p.endCopy(from)
 		}
 	}
-	s.closed, s.older = false, false
+	s.closed, s.unrecorded = false, false
 	s.replay.Finish()
 	if !r.from.Offline {
 		r.outages().runReserved()
@@ -124,7 +124,7 @@ func (p replayer) step(st *step, followed bool) (err error) {
 	r, s := p.r, p.r.effects
 	isTick := st.Kind == EntryEffects
 	records := s.build != "" || r.from.Offline // tests write none
-	s.older = records && s.writer == "" && !st.startsInstance()
+	s.unrecorded = records && s.writer == "" && !st.startsInstance()
 	s.closed = s.writer != "" && !st.startsInstance() // the ticks before a new instance were only reserved
 	for r.game.ticker != nil && r.runs() && r.ticks.run+uint64(flag(isTick)) < st.Tick {
 		tick := Entry{Kind: EntryTick, Tick: r.ticks.run}
@@ -136,7 +136,7 @@ func (p replayer) step(st *step, followed bool) (err error) {
 	if r.failure != nil {
 		return r.failure
 	}
-	s.older = records && st.writer == ""
+	s.unrecorded = records && st.writer == ""
 	s.writer, s.closed = st.writer, st.record != nil || st.writer != "" && followed
 	if st.record != nil {
 		s.replay.Begin(st.record.Effects)

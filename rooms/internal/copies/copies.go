@@ -182,7 +182,7 @@ func (k *Keeper) skip(cause api.Cause, room wire.RoomID, why error) {
 	}
 }
 
-// List returns a room's copies, the oldest first. They include the originals that hosts of 0.10.0 have kept.
+// List returns a room's copies, the oldest first. They include its originals; see migrate.go.
 func (k *Keeper) List(ctx context.Context, room wire.RoomID) ([]api.Copy, error) {
 	all, _, err := k.withOriginals(ctx, room)
 	return describe(all), err

@@ -24,7 +24,7 @@ import (
 //
 // Numbers are in base 36, and times in Unix milliseconds. The data is a storedCopy in CBOR.
 //
-// The copy of an edit is stored before the edit is. Until that is durable, the room also has a mark, which 0.11.0 ignores:
+// The copy of an edit is stored before the edit is. Until that is durable, the room also has a mark:
 //
 //	unconfirmed-TIME
 

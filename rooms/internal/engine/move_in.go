@@ -193,11 +193,8 @@ func (in *incomingMigrations) take(a *incomingMigration, c arriveCall) ([]byte, 
 		return nil, nil
 	}
 	from := startState{
-		body: a.data[:a.Body], migrationState: a.data[a.Body:], seq: a.Saves, version: a.kind.StateVersion,
+		body: a.data[:a.Body], migrationState: a.data[a.Body:], seq: a.Saves, version: a.State,
 		journal: snapshot.Journal{Base: a.Journal}, maxTransit: moveTimeout,
-	}
-	if a.State != nil {
-		from.version = *a.State
 	}
 	ready, err := in.starter.prepare(a.kind, a.claim(), from, time.Now())
 	if err != nil {

@@ -211,7 +211,7 @@ func (r *room) sendTo(d *departure, out *encodedRoom) (snapshot.Holder, error) {
 	c := arriveCall{
 		Nonce: uint64(out.nonce), Room: r.id, Claim: [2]uint64{uint64(r.claim.Incarnation), uint64(r.claim.Epoch)},
 		Saves: r.save.seq, Size: len(out.data), Body: out.body, Journal: out.save.Journal,
-		State: new(out.cut.StateVersion()), Terms: d.to.terms,
+		State: out.cut.StateVersion(), Terms: d.to.terms,
 	}
 	for {
 		c.Data = out.data[c.Off:min(c.Off+arrivePart, len(out.data))]

@@ -77,7 +77,7 @@ const (
 	backoffFactor = 4
 	// briefPause is how long ticks wait for the others if no connection was lost. Otherwise they wait for minPatience.
 	briefPause = 250 * time.Millisecond
-	// maxSilence is how long ticks wait for an input, and timers for an echo, which old clients never send.
+	// maxSilence is how long ticks wait for an input, and timers for an echo, which a client may never send.
 	maxSilence = time.Second
 	// noticeAfter is how long a pause must last for clients to be told. A migration or a failover usually takes less.
 	noticeAfter = 500 * time.Millisecond

@@ -23,8 +23,8 @@
 //  6. In whatever order one client's attaches arrive, its latest token gets the
 //     member, and no connection that it may still use is told that it was replaced.
 //
-// Invariants 3 and 4 need the epochs of the token and of the End. Nodes before
-// 0.11.0 omit them, and a room forgets a member's own End after many departures.
+// Invariants 3 and 4 need the epochs of the token and of the End. Stored data
+// may lack them (see migrate.go), and a room forgets a member's own End after many departures.
 // A token that is more than [Slack] generations ahead may then pass for a later one.
 package stay
 

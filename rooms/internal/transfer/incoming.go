@@ -134,7 +134,7 @@ func (a *Incoming) seatFor(now time.Time, from wire.RoomID, o *SeatRequest, g Me
 	// This may be a late duplicate for a member that the room has forgotten. Its
 	// old tokens must not take the seat.
 	least := g.Stay
-	if o.ID != (wire.Instance{}) { // earlier releases have stored offers without an ID, which ignore the response's Stay
+	if o.followsResponse() {
 		least = max(least, a.LeastStay(g.ID))
 	}
 	expectsLaterStay := x != nil && x.Member.Stay > g.Stay
@@ -157,7 +157,7 @@ func (a *Incoming) seatFor(now time.Time, from wire.RoomID, o *SeatRequest, g Me
 
 // CreatedFor reports whether the request id created the room.
 func (a *Incoming) CreatedFor(id wire.Instance) bool {
-	return IsRequestID(id) && (a.CreatedBy == id || a.room.HasReceipt(id)) // earlier releases have stored a receipt
+	return IsRequestID(id) && (a.CreatedBy == id || a.hasReceiptOfCreation(id))
 }
 
 // add reserves x if the room has a seat for it.

@@ -10,8 +10,8 @@ import (
 
 // SeatRequest asks another room to reserve seats for members.
 type SeatRequest struct {
-	// ID is the same for all requests that one event causes for one target. Older
-	// hosts leave it zero.
+	// ID is the same for all requests that one event causes for one target. A
+	// stored request may lack it.
 	ID       wire.Instance
 	Room     wire.RoomID
 	Labels   map[string]string // Labels and Settings apply if the target is created

@@ -26,7 +26,6 @@ package ` + generated + `
 
 import (
 	_ "embed"
-	"reflect"
 
 	"` + limpet + `/serve"
 )
@@ -44,10 +43,7 @@ var index = [...]struct {
 %s}
 
 func init() {
-	game := serve.Game{Name: %q, Version: %q, Notices: notices}
-	if commit := reflect.ValueOf(&game).Elem().FieldByName("Commit"); commit.IsValid() { // since Limpet 0.12.0
-		commit.SetString(%q)
-	}
+	game := serve.Game{Name: %q, Version: %q, Notices: notices, Commit: %q}
 	if len(index) > 0 {
 		files := pageFS{}
 		for _, f := range index {

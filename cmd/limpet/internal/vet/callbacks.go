@@ -68,6 +68,8 @@ func (g *game) whyUncalled(h *handler, f *types.Func, decl *ast.FuncDecl) string
 	params, results := typesOf(f.Signature().Params()), typesOf(f.Signature().Results())
 	takesRoom := len(params) > 0 && isRooms(params[0], "Room")
 	meant := g.meant(f.Name())
+	lacksMeant := g.callbacks[meant] != nil && g.callback(h, meant) == nil
+	meantTakesNoRoom := slices.Contains([]string{"State", "Shared", "Eye", "Upgrade"}, meant)
 	switch role := routeFor(params, results); {
 	case role != "":
 		if meant == joinRoute && role == "OnInput" {
@@ -76,7 +78,7 @@ func (g *game) whyUncalled(h *handler, f *types.Func, decl *ast.FuncDecl) string
 		return fmt.Sprintf(": add rooms.%s((*%s).%s) to the kind's Routes", role, h.Obj().Name(), f.Name())
 	case meant == joinRoute && takesRoom:
 		return ": a route of rooms.OnJoin handles joins"
-	case g.callbacks[meant] != nil && g.callback(h, meant) == nil && (takesRoom || meant == "State" || meant == "Shared" || meant == "Eye" || meant == "Upgrade"):
+	case lacksMeant && (takesRoom || meantTakesNoRoom):
 		return ": rooms call " + g.signatures(meant)
 	case takesRoom && f.Exported():
 		for name := range g.callbacks { // parameters that only one callback has

@@ -7,6 +7,29 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/codec"
 )
 
+// This file reads what only the journals of earlier releases have. Those without results are replayed; see replayer.
+
+// replayEpoch applies an EntryEpoch, which releases up to 0.13.0 write.
+func (r *Room) replayEpoch(e *Entry) {
+	r.succeedEpoch(e.Epoch)
+	r.outage = nil
+	r.dropConnected()
+}
+
+// replaysUnrecorded reports whether the room replays an entry from a release that wrote no records of effects.
+func (r *Room) replaysUnrecorded() bool {
+	return r.effects != nil && r.effects.replay != nil && r.effects.unrecorded
+}
+
+// skipAsBefore is failedPart.keeps for such an entry. It skips the calls that its release has skipped, and reports whether p is one.
+func (r *Room) skipAsBefore(p Poison) bool {
+	if !r.skipsCall(p) {
+		return false
+	}
+	r.markSkipped(p)
+	return true
+}
+
 // maxCheckedState is the size of the largest state that a replay compares after each write.
 const maxCheckedState = 8 << 10
 
