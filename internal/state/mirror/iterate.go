@@ -13,11 +13,10 @@ import (
 func (m *Mirror) visitAll(p unsafe.Pointer) {
 	key, size := m.table.key.Type(), m.shape.of.Elem().Size()
 	isText := key.Kind() == reflect.String
-	knownLayout := mapLayoutTested && unsafe.Sizeof(p) == 8
 	commonKey := isText || key.Size() == 8
 	wholeWords := size > 0 && size%8 == 0 && size <= 8*maxWords
 	switch {
-	case !knownLayout || !commonKey || !wholeWords:
+	case !knownMapLayout || !commonKey || !wholeWords:
 		m.iterate(reflect.NewAt(m.shape.of, p).Elem())
 	case !m.shape.indirect:
 		byWords[size/8-1](m, p, isText)
@@ -32,8 +31,8 @@ func (m *Mirror) visitAll(p unsafe.Pointer) {
 	}
 }
 
-// maxWords is the size of the largest value that Go stores in a map itself.
-const maxWords = 16
+// maxWords is maxInline in words.
+const maxWords = maxInline / 8
 
 var byWords = [maxWords]func(*Mirror, unsafe.Pointer, bool){
 	visitWords[[1]uint64], visitWords[[2]uint64], visitWords[[3]uint64], visitWords[[4]uint64],

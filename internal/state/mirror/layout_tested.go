@@ -2,6 +2,6 @@
 
 package mirror
 
-// mapLayoutTested reports whether visitAll has been tested with this version of Go, on whose layout of maps it relies.
+// mapLayoutTested reports whether visitAll and followMap have been tested with this version of Go, on whose layout of maps they rely.
 // To admit a version, raise the build constraint here and in layout_untested.go, and run the package's tests with it.
 const mapLayoutTested = true

@@ -5,8 +5,8 @@
 // A mirror may report a row whose value is the same, but never misses a change.
 // Strings are compared by address and length: the copy keeps them alive, so
 // that no other string can take their address. A row that refers to memory
-// which the mirror cannot compare, such as a map, is volatile: every scan
-// reports it.
+// which the mirror cannot compare, such as that of an interface, is volatile:
+// every scan reports it.
 package mirror
 
 import (
@@ -48,7 +48,8 @@ type Mirror struct {
 
 	volatile int // rows
 	changes  []Change
-	sink     byte // of prefetch
+	capture  capture // scratch
+	sink     byte    // of prefetch
 }
 
 // slots holds the copies. The slot of a list's row is its index.
@@ -177,7 +178,7 @@ func (m *Mirror) update(i int, k Key, p unsafe.Pointer) {
 		if t.volatile {
 			m.volatile--
 		}
-		if t.capture(row, p); t.volatile {
+		if m.capture.copyTargets(t, row, p); t.volatile {
 			m.volatile++
 		}
 		c.Volatile = t.volatile

@@ -49,13 +49,14 @@ func TestWhatARowRefersToIsCompared(t *testing.T) {
 		"nested slice":     {func(r *row) { r.Items[1].Tags[0] = "b" }, 1, 0},
 		"pointer's target": {func(r *row) { r.Next.N++ }, 1, 0},
 		"skipped target":   {func(r *row) { *r.Hidden++ }, 0, 0},
-		"map":              {func(r *row) { r.Props = map[string]int{} }, 1, 1},
+		"map":              {func(r *row) { r.Props["a"]++ }, 1, 0},
+		"large map":        {func(r *row) { r.Props = make(map[string]int, 10_000) }, 1, 1},
 		"interface":        {func(r *row) { r.Any = 1 }, 1, 1},
 		"cycle":            {func(r *row) { r.Next = r }, 1, 1},
-		"large target":     {func(r *row) { r.Items = make([]item, 1000) }, 1, 1},
+		"large target":     {func(r *row) { r.Items = make([]item, 10_000) }, 1, 1},
 	} {
 		rows := make([]row, 100)
-		rows[70] = row{Items: []item{{}, {[]string{"a"}}}, Next: &row{}, Hidden: new(int)}
+		rows[70] = row{Items: []item{{}, {[]string{"a"}}}, Next: &row{}, Props: map[string]int{"a": 1}, Hidden: new(int)}
 		m := mirrorOf(&rows)
 		c.change(&rows[70])
 		first, second := len(m.Scan(unsafe.Pointer(&rows))), len(m.Scan(unsafe.Pointer(&rows)))

@@ -12,7 +12,7 @@ type Rule uint8
 
 // Values of Rule.
 const (
-	// Follow compares the targets of pointers and slices too. A map or an
+	// Follow compares the targets of pointers, slices and maps too. An
 	// interface that is not nil makes its row volatile.
 	Follow Rule = iota
 	// Skip ignores the value's references.
@@ -49,12 +49,12 @@ type layout struct {
 // ref is a word that refers to other memory.
 type ref struct {
 	offset uintptr
-	to     *layout // nil if the target cannot be compared
-	slice  bool    // a length follows the word
+	kind   reflect.Kind
+	to     *layout // of the target, or of a map's groups; nil if it cannot be compared
 }
 
 // maxRefs is the number of references in a type above which it is volatile.
-const maxRefs = 64
+const maxRefs = 256
 
 // NewShape returns the shape of a slice, array or map type. It returns nil for
 // a map whose keys are neither strings nor integers.
@@ -68,7 +68,7 @@ func NewShape(t reflect.Type, rules Rules) *Shape {
 	if row.Kind() == reflect.Pointer {
 		s.indirect, row = true, row.Elem()
 	}
-	c := compiler{rules, map[reflect.Type]*layout{}}
+	c := compiler{rules, map[reflect.Type]*layout{}, map[reflect.Type]*layout{}}
 	s.row = c.layout(row)
 	return s
 }
@@ -95,7 +95,8 @@ type sliceHeader struct {
 
 type compiler struct {
 	Rules
-	made map[reflect.Type]*layout
+	made   map[reflect.Type]*layout
+	groups map[reflect.Type]*layout // by type of map
 }
 
 func (c *compiler) layout(t reflect.Type) *layout {
@@ -132,12 +133,18 @@ func (c *compiler) add(l *layout, t reflect.Type, offset uintptr, rule Rule) {
 			c.add(l, t.Elem(), offset+uintptr(i)*t.Elem().Size(), rule)
 		}
 	case reflect.Pointer, reflect.Slice:
-		r := ref{offset: offset, slice: t.Kind() == reflect.Slice}
+		r := ref{offset: offset, kind: t.Kind()}
 		if rule == Follow {
 			r.to = c.layout(t.Elem())
 		}
 		l.refs = append(l.refs, r)
-	case reflect.Map, reflect.Interface, reflect.Func, reflect.Chan, reflect.UnsafePointer:
+	case reflect.Map:
+		r := ref{offset: offset, kind: reflect.Map}
+		if rule == Follow && knownMapLayout {
+			r.to = c.group(t)
+		}
+		l.refs = append(l.refs, r)
+	case reflect.Interface, reflect.Func, reflect.Chan, reflect.UnsafePointer:
 		l.refs = append(l.refs, ref{offset: offset})
 	}
 }

@@ -1,11 +1,14 @@
 package mirror
 
-import "unsafe"
+import (
+	"reflect"
+	"unsafe"
+)
 
 // Limits on what one row refers to, beyond which it is volatile.
 const (
-	maxTargets     = 32
-	maxTargetBytes = 4 << 10
+	maxTargets     = 256
+	maxTargetBytes = 64 << 10
 )
 
 // targets holds copies of the memory that a row refers to, directly or not. If
@@ -30,64 +33,73 @@ func (t *targets) same() bool {
 	return !t.volatile
 }
 
-// capture copies the targets of the row at p.
-func (t *targets) capture(row *layout, p unsafe.Pointer) {
-	old, left := t.list, uintptr(maxTargetBytes)
-	t.list = t.list[:0]
-	if t.volatile = !t.follow(row, p, &left); t.volatile {
-		t.list = nil
+// capture lists the targets of one row.
+type capture struct {
+	list []target
+	left uintptr // of maxTargetBytes
+}
+
+// copyTargets updates t with the targets of the row at p.
+func (c *capture) copyTargets(t *targets, row *layout, p unsafe.Pointer) {
+	c.list, c.left = c.list[:0], maxTargetBytes
+	defer func() { clear(c.list) }()
+	if !c.follow(row, p) {
+		*t = targets{volatile: true}
 		return
 	}
-	clear(old[min(len(old), len(t.list)):])
-	for i := range t.list {
-		x := &t.list[i]
+	for i := range c.list {
+		x := &c.list[i]
 		n := int(x.size / x.of.size)
-		if x.copy == nil {
+		if i < len(t.list) && t.list[i].of == x.of && t.list[i].size == x.size {
+			x.copy = t.list[i].copy
+		} else {
 			x.copy = x.of.alloc(n)
 		}
 		x.of.copy(x.copy, x.at, n)
 	}
+	clear(t.list)
+	*t = targets{list: append(t.list[:0], c.list...)}
 }
 
 // follow lists the targets of the value at p. It returns false if they cannot
-// be compared, or have more than left bytes.
-func (t *targets) follow(l *layout, p unsafe.Pointer, left *uintptr) bool {
+// be compared, or exceed a limit.
+func (c *capture) follow(l *layout, p unsafe.Pointer) bool {
 	for _, r := range l.refs {
 		word := unsafe.Add(p, r.offset)
-		at, n := *(*unsafe.Pointer)(word), 1
-		if at == nil {
+		at := *(*unsafe.Pointer)(word)
+		var ok bool
+		switch {
+		case at == nil:
 			continue
+		case r.to == nil || r.to.volatile:
+		case r.kind == reflect.Map:
+			ok = c.followMap(r.to, (*mapHeader)(at))
+		case r.kind == reflect.Slice:
+			ok = c.add(r.to, at, (*sliceHeader)(word).len)
+		default:
+			ok = c.add(r.to, at, 1)
 		}
-		if r.to == nil || r.to.volatile {
+		if !ok {
 			return false
-		}
-		if r.slice {
-			n = (*sliceHeader)(word).len
-		}
-		size := uintptr(n) * r.to.size
-		if size == 0 {
-			continue
-		}
-		if size > *left || len(t.list) == maxTargets {
-			return false
-		}
-		*left -= size
-		t.add(target{at: at, of: r.to, size: size})
-		for i := 0; i < n && !r.to.simple(); i++ {
-			if !t.follow(r.to, r.to.index(at, i), left) {
-				return false
-			}
 		}
 	}
 	return !l.volatile
 }
 
-// add appends a target, and keeps the memory of the one that it replaces if that fits.
-func (t *targets) add(x target) {
-	if n := len(t.list); n < cap(t.list) {
-		if old := &t.list[:n+1][n]; old.of == x.of && old.size == x.size {
-			x.copy = old.copy
+// add lists n consecutive values, and their targets. Its result is like that of follow.
+func (c *capture) add(of *layout, at unsafe.Pointer, n int) bool {
+	size := uintptr(n) * of.size
+	if size == 0 {
+		return true
+	}
+	if size > c.left || len(c.list) == maxTargets {
+		return false
+	}
+	c.list, c.left = append(c.list, target{at: at, of: of, size: size}), c.left-size
+	for i := 0; i < n && !of.simple(); i++ {
+		if !c.follow(of, of.index(at, i)) {
+			return false
 		}
 	}
-	t.list = append(t.list, x)
+	return true
 }

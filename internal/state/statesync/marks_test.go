@@ -166,7 +166,7 @@ func TestMarkingChangesNothing(t *testing.T) {
 	p, seed := planOf[farm](t), rand.Uint64()
 	for run := range uint64(8) {
 		marked, full := NewShadow(p, nil), NewShadow(p, nil)
-		full.reader.thresholds = thresholds{math.MaxInt, math.MaxInt, math.MaxInt}
+		full.reader.thresholds = thresholds{math.MaxInt, math.MaxInt, math.MaxInt, math.MaxInt}
 		full.marks.distrusted = []string{"farm.Tiles", "farm.Names", "farm.List", "farm.Plots", "farm.Animals", "farm.Barns.Stock", "farm.Mine.Stock"}
 		if run%4 < 2 {
 			marked.reader.thresholds = thresholds{}

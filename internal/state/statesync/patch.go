@@ -26,7 +26,7 @@ func (r *reader) patch(f *form, p unsafe.Pointer, t *table, near *sightRows) boo
 	}
 	changes, marks, trusted := r.candidates(f, p, k)
 	if !r.marks.trusts(f) {
-		if k.debt = max(0, k.debt+len(changes)-n/calm); k.debt > n+calm {
+		if k.debt = max(0, k.debt+len(changes)-n/f.calm()); k.debt > n+f.calm() {
 			return false
 		}
 	}

@@ -32,14 +32,33 @@ type tracker struct {
 }
 
 // thresholds are the numbers of rows from which tables without marks are tracked.
-type thresholds struct{ list, table, near int }
+type thresholds struct{ list, table, near, nested int }
 
-// Tracking pays off earlier for a Near, which also keeps its grid.
-var defaultThresholds = thresholds{list: 128, table: 1024, near: 48}
+// Tracking pays off earlier for a Near, which also keeps its grid, and for rows with lists or maps, which are slow to read.
+var defaultThresholds = thresholds{list: 128, table: 1024, near: 48, nested: 16}
+
+// of returns the threshold for a list or a map.
+func (t thresholds) of(f *form) int {
+	switch {
+	case len(f.rows.kids) > 0:
+		return t.nested
+	case f.located:
+		return t.near
+	case f.kind == kindMap:
+		return t.table
+	}
+	return t.list
+}
+
+// calm returns the inverse of the share of changing rows up to which tracking is worthwhile.
+func (f *form) calm() int {
+	if len(f.rows.kids) > 0 {
+		return 2
+	}
+	return 8
+}
 
 const (
-	// calm is the inverse of the share of changing rows up to which tracking is worthwhile.
-	calm = 8
 	// maxBackoff is the longest wait, in comparisons.
 	maxBackoff = 255
 	// maxTrackedRow is the size in bytes of the largest row that is copied without the tag marked.
@@ -83,18 +102,17 @@ func (r *reader) collection(f *form, p unsafe.Pointer, t *table, near *sightRows
 		}
 		t.untrack()
 	}
-	reports, least := r.reports, r.thresholds.list
+	reports := r.reports
 	switch {
 	case f.kind != kindMap:
 		r.list(f, p, t)
 	case near != nil:
-		least, near.watched = r.thresholds.near, nil
+		near.watched = nil
 		r.mapOf(f, p, t, near.found)
 	default:
-		least = r.thresholds.table
 		r.mapOf(f, p, t, nil)
 	}
-	if f.shape != nil && (t.sides[r.side].count >= least || r.marks.trusts(f)) {
+	if f.shape != nil && (t.sides[r.side].count >= r.thresholds.of(f) || r.marks.trusts(f)) {
 		r.track(f, p, t, near, r.reports-reports)
 	}
 	return false
@@ -113,13 +131,13 @@ func (r *reader) track(f *form, p unsafe.Pointer, t *table, near *sightRows, rep
 	}
 	_, n := f.shape.Locate(p)
 	marked := r.marks.trusts(f)
-	if reports > 0 || n > maxRows || f.kind == kindKeyed && t.sides[r.side].count != n || !marked && t.differsInMore(r.side, n/calm) {
+	if reports > 0 || n > maxRows || f.kind == kindKeyed && t.sides[r.side].count != n || !marked && t.differsInMore(r.side, n/f.calm()) {
 		k.pause()
 		return
 	}
 	m := mirror.New(f.shape)
 	rows := m.Scan(p)
-	if !marked && m.Volatile() > n/calm {
+	if !marked && m.Volatile() > n/f.calm() {
 		k.wait = 4 * maxBackoff
 		return
 	}

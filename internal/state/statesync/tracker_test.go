@@ -38,7 +38,7 @@ func TestTrackingChangesNothing(t *testing.T) {
 			t.Fatal(err)
 		}
 		tracked, full := NewShadow(p, nil), NewShadow(p, nil)
-		tracked.reader.thresholds, full.reader.thresholds = thresholds{}, thresholds{math.MaxInt, math.MaxInt, math.MaxInt}
+		tracked.reader.thresholds, full.reader.thresholds = thresholds{}, thresholds{math.MaxInt, math.MaxInt, math.MaxInt, math.MaxInt}
 		got, want := &viewer{Member: Member{ID: statetypes.Member}}, &viewer{Member: Member{ID: statetypes.Member}}
 		for range 24 {
 			for range pick(t, 3) {
@@ -78,6 +78,7 @@ type plot struct {
 	ID    int `share:"key"`
 	Crop  string
 	Seeds []int
+	Tools map[string]int
 }
 
 func TestOneChangeReadsOneRow(t *testing.T) {
@@ -91,7 +92,7 @@ func TestOneChangeReadsOneRow(t *testing.T) {
 	v.Values, v.Names = map[int]plot{}, map[string]*plot{}
 	for i := range n {
 		v.List, v.Keyed = append(v.List, i), append(v.Keyed, &plot{ID: i, Seeds: []int{i}})
-		v.Values[i], v.Names[fmt.Sprint(i)] = plot{Seeds: []int{i}}, &plot{Seeds: []int{i}}
+		v.Values[i], v.Names[fmt.Sprint(i)] = plot{Seeds: []int{i}, Tools: map[string]int{"hoe": 1}}, &plot{Seeds: []int{i}}
 	}
 	s := NewShadow(planOfValue(t, &v), nil)
 	wantRead := func(want int) {
@@ -105,7 +106,7 @@ func TestOneChangeReadsOneRow(t *testing.T) {
 	for i := range 5 {
 		v.List[i]++
 		v.Keyed[i].Seeds[0]++
-		v.Values[i].Seeds[0]++
+		v.Values[i].Tools["hoe"]++
 		v.Names[fmt.Sprint(i)].Crop = "rye"
 		compare(t, s, &v)
 	}

@@ -19,11 +19,11 @@ type Cache struct {
 
 // largeCache is the part of a Cache that small states do not need.
 type largeCache struct {
-	round   int // counts encodings
-	tables  map[tableKey]*cachedTable
-	waits   map[*node]wait // by type of collection
-	filter  []uint64       // scratch for resolveRuns
-	encoded int            // rows that were encoded for the tables, in total
+	round    int // counts encodings
+	tables   map[tableKey]*cachedTable
+	waits    map[*node]wait // by type of collection
+	pointers addresses      // scratch for resolveRuns
+	encoded  int            // rows that were encoded for the tables, in total
 }
 
 type tableKey struct {
@@ -165,8 +165,6 @@ func fieldRule(f reflect.StructField) mirror.Rule {
 
 func typeRule(t reflect.Type) mirror.Rule {
 	switch class := classOf(t); {
-	case class == pointer: // it needs a mark if another pointer has the same target
-		return mirror.Opaque
 	case class == custom && t.Kind() == reflect.Array: // such as a UUID
 		return mirror.Opaque
 	case class == custom: // a marshaler may read anything, such as the clock

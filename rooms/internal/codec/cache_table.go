@@ -26,15 +26,17 @@ const blockRows = 128
 
 // block holds consecutive rows: for a map, their keys and values.
 type block struct {
-	data []byte
-	rows []span
-	live int // rows
+	data  []byte
+	rows  []span
+	live  int // rows
+	marks int // of all rows
 }
 
 // span locates a row in its block. It starts at the end of the previous one.
 type span struct {
 	value, end int
 	at         unsafe.Pointer // the element if that is a pointer, or else the value of a live row of a map
+	marks      []rowMark      // except that of the element itself
 	live       bool           // the value is not in the block, but is encoded each time
 }
 
@@ -51,7 +53,7 @@ func (b *block) key(i int) []byte { return b.data[b.start(i):b.rows[i].value] }
 func (b *block) replace(i, j int, data []byte, with ...span) {
 	from, to := b.start(i), b.start(j)
 	for _, s := range b.rows[i:j] {
-		if s.live {
+		if b.marks -= len(s.marks); s.live {
 			b.live--
 		}
 	}
@@ -60,6 +62,7 @@ func (b *block) replace(i, j int, data []byte, with ...span) {
 	b.rows = slices.Replace(b.rows, i, j, with...)
 	if len(with) > 0 {
 		s := &b.rows[i]
+		b.marks += len(s.marks)
 		if s.value, s.end = s.value+from, s.end+from; s.live {
 			b.live++
 		}
@@ -77,19 +80,19 @@ func (b *block) shift(i, by int) {
 // split moves the rows from i to a new block.
 func (b *block) split(i int) *block {
 	from := b.start(i)
-	rest := &block{data: slices.Clone(b.data[from:]), rows: slices.Clone(b.rows[i:]), live: b.live}
+	rest := &block{data: slices.Clone(b.data[from:]), rows: slices.Clone(b.rows[i:]), live: b.live, marks: b.marks}
 	rest.shift(0, -from)
 	b.replace(i, len(b.rows), nil)
-	rest.live -= b.live
+	rest.live, rest.marks = rest.live-b.live, rest.marks-b.marks
 	return rest
 }
 
 // update encodes the rows that have changed. count is the new number of rows.
 // It uses the end of e's buffer as scratch.
 func (t *cachedTable) update(e *encoder, changes []mirror.Change, count int) error {
-	cache, start, isMap := e.cache, len(e.b), t.of.class == table
-	e.cache = nil
-	defer func() { e.cache, e.b = cache, e.b[:start] }()
+	cache, seen, start, isMap := e.cache, e.seen, len(e.b), t.of.class == table
+	e.cache, e.seen = nil, nil
+	defer func() { e.cache, e.seen, e.b = cache, seen, e.b[:start] }()
 	if isMap {
 		slices.SortFunc(changes, t.compareKeys) // so that a new table is filled by appending
 	} else {
@@ -145,8 +148,9 @@ func (t *cachedTable) encodeRow(e *encoder, c mirror.Change, start int) (span, e
 		if err := e.value(reflect.NewAt(of.t, c.Row).Elem(), of); err != nil {
 			return s, err
 		}
-		if s.live = len(e.marks) > marks || indirect && e.b[value] == null; s.live { // a block holds no marks
-			e.b, e.marks = e.b[:value], e.marks[:marks]
+		s.marks = e.takeMarks(marks, value)
+		if indirect && e.b[value] == null { // the pointer needs the mark toNil
+			e.b, s.marks, s.live = e.b[:value], nil, true
 		}
 	}
 	if s.end = len(e.b) - start; indirect || s.live && t.of.class == table {
@@ -235,6 +239,7 @@ func (t *cachedTable) appendRows(e *encoder, v reflect.Value) error {
 	e.b = slices.Grow(e.b, size)
 	for at, b := range t.blocks {
 		from := 0
+		e.runMarks += len(b.rows) + b.marks
 		for i := 0; b.live > 0 && i < len(b.rows); i++ {
 			s := &b.rows[i]
 			if !s.live {
@@ -262,7 +267,7 @@ func (t *cachedTable) appendRows(e *encoder, v reflect.Value) error {
 
 // appendRun appends the rows [i, j) of a block, none of which is live.
 func (t *cachedTable) appendRun(e *encoder, b *block, i, j int) {
-	if i < j && t.of.elem.class == pointer {
+	if i < j && (t.of.elem.class == pointer || b.marks > 0) {
 		e.runs = append(e.runs, run{t.of.elem, b.rows[i:j], b.start(i)})
 		e.marks = append(e.marks, mark{at: len(e.b), same: -len(e.runs)})
 	}

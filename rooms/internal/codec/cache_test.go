@@ -73,6 +73,7 @@ type crate struct {
 	Items []int
 	Props map[string]int
 	Next  *crate
+	Parts map[string]*crate
 }
 
 type depot struct {
@@ -95,7 +96,15 @@ func (d *depot) change(r *rand.Rand, keys int) {
 		case n == 1:
 			c.Next = d.ByID[id] // may be a cycle
 		case n < 6:
-			c.Props, c.Next = nil, nil
+			c.Props, c.Next, c.Parts = nil, nil, nil
+		case n < 9 && c.Props != nil:
+			c.Props[fmt.Sprint(r.IntN(20))]++
+		case n == 20:
+			part := &crate{When: time.Unix(int64(id), 0).In(time.FixedZone("ship", 3600))}
+			c.Parts = map[string]*crate{"a": part, "b": {}, "c": part}
+		case n < 26 && c.Parts != nil:
+			c.Parts["b"].N++
+			d.Current = c.Parts["b"]
 		case n < 12 && len(c.Items) > 0:
 			c.Items[0]++
 		case n < 20:
@@ -163,7 +172,7 @@ func TestCachingLargeTablesChangesNothing(t *testing.T) {
 func TestOneChangeEncodesOneRow(t *testing.T) {
 	d := &depot{ByID: map[int]*crate{}, ByName: map[string]crate{}, Row: make([]crate, manyRows)}
 	for i := range manyRows {
-		d.ByID[i], d.ByName[fmt.Sprint(i)] = &crate{Items: []int{i}}, crate{N: i}
+		d.ByID[i], d.ByName[fmt.Sprint(i)] = &crate{Items: []int{i}, Parts: map[string]*crate{"a": {}}}, crate{Props: map[string]int{"a": i}}
 	}
 	c := &Cache{Form: FormOf(d)}
 	encoded := func() int {
@@ -176,7 +185,7 @@ func TestOneChangeEncodesOneRow(t *testing.T) {
 		return n
 	}
 	encoded()
-	d.ByID[7].Items[0]++
+	d.ByID[7].Parts["a"].N++
 	d.ByName["new"], d.Row[9].Label, d.Current = crate{}, "x", d.ByID[8]
 	if n := encoded(); n != 3 || len(c.large.tables) != 3 {
 		t.Errorf("encoded %d rows of %d tables, want one of each of 3", n, len(c.large.tables))

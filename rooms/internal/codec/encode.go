@@ -52,6 +52,7 @@ type encoder struct {
 	cache     *Cache // nil if all rows are encoded
 	cacheFrom int    // rows of the smallest collection to cache
 	runs      []run
+	runMarks  int // at least the number of pointers in runs
 }
 
 // place identifies the target of a pointer, a slice or a map.
@@ -77,7 +78,7 @@ func (f Form) encode(b []byte, v any, c *Cache, cacheFrom int) (_ []byte, m Mark
 	e.cache, e.cacheFrom = c, cacheFrom
 	defer func() {
 		clear(e.runs)
-		e.cache, e.runs = nil, e.runs[:0]
+		e.cache, e.runs, e.runMarks = nil, e.runs[:0], 0
 		e.b, e.names, e.marks, e.pairs = nil, nil, e.marks[:0], e.pairs[:0]
 		clear(e.above)
 		if cap(e.swap) <= maxKept && cap(e.pairs) <= maxKept/64 && cap(e.marks) <= maxKept/64 && len(e.seen) <= maxKept/64 {

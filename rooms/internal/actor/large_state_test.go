@@ -1,0 +1,138 @@
+package actor
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/limpet-games/limpet/internal/peer"
+	"github.com/limpet-games/limpet/internal/testkit/methods"
+	"github.com/limpet-games/limpet/rooms"
+)
+
+// estate is a game with a large state, of which a tick changes little.
+type estate struct {
+	rooms.Base
+	tick  func(*estate, rooms.Room)
+	state struct {
+		Farms map[int]*farmRow
+		Plain []stockRow
+	}
+}
+
+type farmRow struct {
+	Name  string
+	Gold  int
+	Crops []int
+	Store map[string]int
+}
+
+func (e *estate) State() any                         { return &e.state }
+func (e *estate) Shared() rooms.View                 { return &e.state }
+func (e *estate) Tick(r rooms.Room, _ time.Duration) { e.tick(e, r) }
+
+const estateRows, estateChanges = 5000, 10
+
+// farms has rows with a list and a map.
+func farms() *estate {
+	e := &estate{tick: func(e *estate, r rooms.Room) {
+		for range estateChanges {
+			f := e.state.Farms[r.Rand().IntN(estateRows)]
+			f.Gold++
+			f.Crops[1]++
+			f.Store["rye"]++
+		}
+	}}
+	e.state.Farms = map[int]*farmRow{}
+	for i := range estateRows {
+		e.state.Farms[i] = &farmRow{fmt.Sprint("farm ", i), i, []int{1, 2, 3, 4}, map[string]int{"rye": 1, "oats": 2, "hay": 3}}
+	}
+	return e
+}
+
+func plainRows(tick func(*estate, rooms.Room)) *estate {
+	e := &estate{tick: tick}
+	for i := range estateRows {
+		e.state.Plain = append(e.state.Plain, stockRow{fmt.Sprint("item ", i), i, 1})
+	}
+	return e
+}
+
+func changingRows() *estate {
+	return plainRows(func(e *estate, r rooms.Room) {
+		for range estateChanges {
+			e.state.Plain[r.Rand().IntN(estateRows)].Count++
+		}
+	})
+}
+
+func scrollingRows() *estate {
+	return plainRows(func(e *estate, _ rooms.Room) {
+		for range estateChanges {
+			n := e.state.Plain[estateRows-1].Count + 1
+			e.state.Plain = append(e.state.Plain[1:], stockRow{fmt.Sprint("item ", n), n, 1})
+		}
+	})
+}
+
+// openEstate starts a room with one member. Next runs a tick as a host does, and returns the bytes that it sends and stores.
+func openEstate(t testing.TB, e *estate, d rooms.Durability, a peer.Attach) (r *Room, next func() (sent, stored int)) {
+	kind, err := methods.Routed(rooms.Kind{Name: "k", New: func() rooms.Handler { return e }, TickRate: 20, Durability: d}).Checked()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r, err = New(Config{Kind: &kind, Room: "k/x", Epoch: 5, Build: "v1"}, start); err != nil {
+		t.Fatal(err)
+	}
+	_, mark, err := r.Encode()
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Saved(start, mark)
+	a.Member, a.Generation = 1, 1
+	r.Attach(start, &nullPort{handle: 1}, a)
+	now := start
+	next = func() (sent, stored int) {
+		before := r.SyncStats().Bytes
+		now = now.Add(time.Second / 20)
+		r.Tick(now)
+		r.Flush(now)
+		r.Share(now)
+		w, err := r.TakeWrite(true)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, entry := range w.Entries {
+			stored += len(entry)
+		}
+		if stored > 0 {
+			r.Appended(now, r.Recorded())
+		}
+		return int(r.SyncStats().Bytes - before), stored
+	}
+	for range 10 {
+		next()
+	}
+	return r, next
+}
+
+// BenchmarkLargeState measures a tick that changes 10 of 5,000 rows, without and with a journal.
+func BenchmarkLargeState(b *testing.B) {
+	for _, c := range []struct {
+		name string
+		game func() *estate
+	}{{"nested", farms}, {"plain", changingRows}, {"scrolling", scrollingRows}} {
+		for i, d := range []rooms.Durability{rooms.Checkpoint(time.Hour), rooms.Journal()} {
+			b.Run(c.name+[]string{"/shared", "/journaled"}[i], func(b *testing.B) {
+				_, next := openEstate(b, c.game(), d, peer.Attach{})
+				var sent, stored int
+				for b.Loop() {
+					x, y := next()
+					sent, stored = sent+x, stored+y
+				}
+				b.ReportMetric(float64(sent)/float64(b.N), "sent-B/op")
+				b.ReportMetric(float64(stored)/float64(b.N), "stored-B/op")
+			})
+		}
+	}
+}
