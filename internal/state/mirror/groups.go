@@ -45,15 +45,12 @@ func (c *compiler) group(of reflect.Type) *layout {
 	if l := c.groups[of]; l != nil {
 		return l
 	}
-	parts := [...]reflect.Type{of.Key(), of.Elem()}
-	slot := reflect.StructOf([]reflect.StructField{{Name: "Key", Type: inGroup(parts[0])}, {Name: "Value", Type: inGroup(parts[1])}})
-	t := reflect.StructOf([]reflect.StructField{
-		{Name: "Control", Type: reflect.TypeFor[uint64]()}, {Name: "Slots", Type: reflect.ArrayOf(groupSlots, slot)},
-	})
+	t := groupType(of)
+	slot := t.Field(1).Type.Elem()
 	l := &layout{t: t, size: t.Size(), plain: isPlain(t)}
 	c.groups[of] = l // before its contents, which may refer to it
 	for i := range uintptr(groupSlots) {
-		for j, part := range parts {
+		for j, part := range [...]reflect.Type{of.Key(), of.Elem()} {
 			offset := t.Field(1).Offset + i*slot.Size() + slot.Field(j).Offset
 			if part.Size() > maxInline {
 				l.refs = append(l.refs, ref{offset: offset, kind: reflect.Pointer, to: c.layout(part)})
@@ -63,6 +60,14 @@ func (c *compiler) group(of reflect.Type) *layout {
 		}
 	}
 	return l
+}
+
+// groupType returns the type of the groups of a map type.
+func groupType(of reflect.Type) reflect.Type {
+	slot := reflect.StructOf([]reflect.StructField{{Name: "Key", Type: inGroup(of.Key())}, {Name: "Value", Type: inGroup(of.Elem())}})
+	return reflect.StructOf([]reflect.StructField{
+		{Name: "Control", Type: reflect.TypeFor[uint64]()}, {Name: "Slots", Type: reflect.ArrayOf(groupSlots, slot)},
+	})
 }
 
 // inGroup returns what a group holds for a key or a value of type t.

@@ -46,7 +46,8 @@ type Mirror struct {
 	slots
 	table *table // nil unless it is a map
 
-	volatile int // rows
+	updates  uint64 // counts scans and checks
+	volatile int    // rows
 	changes  []Change
 	capture  capture // scratch
 	sink     byte    // of prefetch
@@ -71,6 +72,9 @@ func New(s *Shape) *Mirror {
 
 // Last returns what Shape.Locate returned at the last Scan or Check.
 func (m *Mirror) Last() (at unsafe.Pointer, n int) { return m.at, m.n }
+
+// Type returns the type of the collection.
+func (m *Mirror) Type() reflect.Type { return m.shape.of }
 
 // Volatile returns the number of volatile rows.
 func (m *Mirror) Volatile() int { return m.volatile }
@@ -114,6 +118,7 @@ const maxKept = 4096
 // begin starts a scan or a check, and returns the previous length.
 func (m *Mirror) begin(p unsafe.Pointer) (had int) {
 	had = m.n
+	m.updates++
 	m.at, m.n = m.shape.Locate(p)
 	clear(m.changes)
 	if m.changes = m.changes[:0]; cap(m.changes) > max(maxKept, 4*m.volatile) {

@@ -161,6 +161,19 @@ func TestValuesOfEverySize(t *testing.T) {
 	}
 }
 
+// A scan skips the keys of a map whose memory is as it was, which a check may have outdated.
+func TestScanAfterACheckThatIsUndone(t *testing.T) {
+	first := &row{}
+	rows := map[int]*row{1: first}
+	m := mirrorOf(&rows)
+	rows[1] = &row{}
+	m.Check(unsafe.Pointer(&rows), []Key{{Number: 1}})
+	rows[1] = first
+	if changes := m.Scan(unsafe.Pointer(&rows)); len(changes) != 1 || changes[0].Row != unsafe.Pointer(first) {
+		t.Errorf("got %v, want the first row again", changes)
+	}
+}
+
 func TestCheckNoticesAnotherLength(t *testing.T) {
 	table, list := map[int]int{1: 1}, []int{1, 2}
 	ofTable, ofList := mirrorOf(&table), mirrorOf(&list)

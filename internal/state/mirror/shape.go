@@ -34,7 +34,8 @@ type Shape struct {
 	of       reflect.Type
 	kind     reflect.Kind
 	row      *layout
-	indirect bool // the elements are pointers to rows
+	indirect bool    // the elements are pointers to rows
+	groups   *layout // of a map of pointers, without what they refer to; may be nil
 }
 
 // layout lists the references in a type.
@@ -70,6 +71,10 @@ func NewShape(t reflect.Type, rules Rules) *Shape {
 	}
 	c := compiler{rules, map[reflect.Type]*layout{}, map[reflect.Type]*layout{}}
 	s.row = c.layout(row)
+	if s.indirect && s.kind == reflect.Map && knownMapLayout {
+		g := groupType(t)
+		s.groups = &layout{t: g, size: g.Size()}
+	}
 	return s
 }
 

@@ -17,6 +17,8 @@ type table struct {
 	byNumber map[uint64]int32
 	byText   map[string]int32
 
+	memory targets // of a map of pointers itself, as of the last scan; empty after a check
+
 	order  []int32 // slots in the order of the last scan
 	next   int     // the slot that the scan expects
 	misses int     // how often it found another
@@ -113,6 +115,13 @@ func (m *Mirror) visit(k Key) (i int, known bool) {
 
 func (m *Mirror) scanMap(p unsafe.Pointer) {
 	t := m.table
+	if len(t.memory.list) > 0 && t.memory.list[0].at == m.at && t.memory.same() {
+		m.scanRows()
+		return
+	}
+	if m.shape.groups != nil {
+		m.capture.copyMap(&t.memory, m.shape.groups, m.at)
+	}
 	t.reserve(m.n)
 	m.reserve(m.n)
 	t.order, t.next, t.misses = t.order[:0], 0, 0
@@ -134,6 +143,19 @@ func (m *Mirror) scanMap(p unsafe.Pointer) {
 	}
 	if slack := m.n/8 + 16; t.misses > slack || len(t.free) > m.n+slack {
 		m.reorder()
+	}
+}
+
+// scanRows is scanMap for a map that has the same keys and pointers as before.
+func (m *Mirror) scanRows() {
+	t := m.table
+	for i, s := range t.states {
+		if i%group == 0 {
+			m.prefetch(i, min(i+group, len(t.states)))
+		}
+		if s == taken && !m.same(i, m.pointers[i]) {
+			m.update(i, t.keys[i], m.pointers[i])
+		}
 	}
 }
 
@@ -170,6 +192,9 @@ func (m *Mirror) reorder() {
 func (m *Mirror) checkMap(p unsafe.Pointer, keys []Key) {
 	t := m.table
 	t.reserve(m.n)
+	if len(keys) > 0 {
+		t.memory = targets{}
+	}
 	for _, k := range keys {
 		row, present := m.lookup(p, k)
 		i, known := t.find(k)

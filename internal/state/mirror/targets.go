@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"math"
 	"reflect"
 	"unsafe"
 )
@@ -42,8 +43,19 @@ type capture struct {
 // copyTargets updates t with the targets of the row at p.
 func (c *capture) copyTargets(t *targets, row *layout, p unsafe.Pointer) {
 	c.list, c.left = c.list[:0], maxTargetBytes
-	defer func() { clear(c.list) }()
-	if !c.follow(row, p) {
+	c.keep(t, c.follow(row, p))
+}
+
+// copyMap updates t with the memory of a map, whose groups have no references to follow. Only maxTargets limits its size.
+func (c *capture) copyMap(t *targets, group *layout, m unsafe.Pointer) {
+	c.list, c.left = c.list[:0], math.MaxInt
+	c.keep(t, m != nil && c.followMap(group, (*mapHeader)(m)))
+}
+
+// keep copies the listed targets into t, or makes that volatile if they are incomplete.
+func (c *capture) keep(t *targets, complete bool) {
+	defer clear(c.list)
+	if !complete {
 		*t = targets{volatile: true}
 		return
 	}

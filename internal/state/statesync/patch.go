@@ -80,6 +80,9 @@ func (r *reader) candidates(f *form, p unsafe.Pointer, k *tracker) (changes []mi
 		changes, r.marks.unaudited = k.mirror.Check(p, marks), true
 	} else {
 		changes = k.mirror.Scan(p)
+		if r.scanned != nil {
+			r.scanned(k.mirror, changes)
+		}
 	}
 	slices.SortFunc(changes, func(a, b mirror.Change) int { return a.Key.Compare(b.Key) })
 	return slices.CompactFunc(changes, func(a, b mirror.Change) bool { return a.Key == b.Key }), marks, trusted

@@ -7,6 +7,8 @@ import (
 	"time"
 	"unicode/utf8"
 	"unsafe"
+
+	"github.com/limpet-games/limpet/internal/state/mirror"
 )
 
 // source is the representation of a value in the game's memory: a reflect.Kind,
@@ -45,6 +47,7 @@ type reader struct {
 	entry    int32        // the slot of its entry
 	member   uint64       // the member whose row is being read
 	members  Members
+	scanned  func(*mirror.Mirror, []mirror.Change) // see OnScan; may be nil
 
 	number     uint64 // of the comparison
 	reports    int    // count of faults and adaptations, with repetitions

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 	"unsafe"
+
+	"github.com/limpet-games/limpet/internal/state/mirror"
 )
 
 // Size limits, in bytes of a full state.
@@ -55,11 +57,15 @@ func NewShadow(p *Plan, members Members) *Shadow {
 	return s
 }
 
+// OnScan makes Compare call f whenever it has searched a large list or map for changed rows, so that others need not repeat that.
+// f must neither modify nor keep the changes.
+func (s *Shadow) OnScan(f func(*mirror.Mirror, []mirror.Change)) { s.reader.scanned = f }
+
 // reset discards the state, so that a full state is sent with plan p.
 func (s *Shadow) reset(p *Plan) {
-	members, thresholds := s.reader.members, s.reader.thresholds
+	old := s.reader
 	s.plan, s.reader, s.all, s.sights, s.renewed = p, newReader(p), newTable(nil, &p.rows), nil, true
-	s.reader.members, s.reader.thresholds, s.reader.marks = members, thresholds, &s.marks
+	s.reader.members, s.reader.scanned, s.reader.thresholds, s.reader.marks = old.members, old.scanned, old.thresholds, &s.marks
 	s.all.grow(1)
 	if p.rare != nil {
 		s.rare = map[string]rareField{}

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"sync"
 
+	"github.com/limpet-games/limpet/internal/state/mirror"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/codec"
 	"github.com/limpet-games/limpet/rooms/internal/panics"
@@ -19,8 +20,9 @@ import (
 type game struct {
 	handler rooms.Handler
 	ticker  rooms.Ticker
-	state   any          // pointer to the handler's state, or nil
-	form    *codec.Cache // of state
+	state   any           // pointer to the handler's state, or nil
+	form    *codec.Cache  // of state
+	moment  mirror.Moment // counts the calls of the handler
 
 	lastType string // of the route that was called last
 }

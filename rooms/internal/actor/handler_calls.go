@@ -128,6 +128,7 @@ func (r *Room) enter(m *member, n wire.Input) {
 
 // enterFor is like enter. If blamed is set, a failure is attributed to p.
 func (r *Room) enterFor(p Poison, blamed bool) {
+	r.game.moment++
 	if r.depth++; r.depth > 1 {
 		return
 	}

@@ -1,6 +1,7 @@
 package actor
 
 import (
+	"bytes"
 	"fmt"
 	"testing"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/result"
 )
 
 // estate is a game with a large state, of which a tick changes little.
@@ -27,8 +29,14 @@ type farmRow struct {
 	Store map[string]int
 }
 
-func (e *estate) State() any                         { return &e.state }
-func (e *estate) Shared() rooms.View                 { return &e.state }
+func (e *estate) State() any         { return &e.state }
+func (e *estate) Shared() rooms.View { return &e.state }
+
+func (e *estate) Command(r rooms.Room, _ []byte) ([]byte, error) {
+	e.tick(e, r)
+	return nil, nil
+}
+
 func (e *estate) Tick(r rooms.Room, _ time.Duration) { e.tick(e, r) }
 
 const estateRows, estateChanges = 5000, 10
@@ -114,6 +122,42 @@ func openEstate(t testing.TB, e *estate, d rooms.Durability, a peer.Attach) (r *
 		next()
 	}
 	return r, next
+}
+
+// A result has the rows that the update for clients has found, and those that have changed since.
+func TestChangesAreFoundOnce(t *testing.T) {
+	e := farms()
+	r, next := openEstate(t, e, rooms.Journal(), peer.Attach{})
+	wantSaved := func(scans int) {
+		t.Helper()
+		before := r.game.form.Scans()
+		next()
+		want, err := r.encodeState()
+		if err != nil || !bytes.Equal(r.recorder().Section(result.State), want.cbor) {
+			t.Fatalf("the result is not the state: %v", err)
+		}
+		if got := r.game.form.Scans() - before; got != scans {
+			t.Errorf("the result took %d scans, want %d", got, scans)
+		}
+	}
+	wantSaved(0)
+	change := e.tick
+	e.tick = func(e *estate, room rooms.Room) {
+		change(e, room)
+		delete(e.state.Farms, -1)
+		e.state.Farms[-2] = &farmRow{}
+	}
+	e.state.Farms[-1] = &farmRow{}
+	wantSaved(0)
+
+	r.Command(r.now, Command{}) // after the update
+	if _, err := r.TakeWrite(true); err != nil {
+		t.Fatal(err)
+	}
+	if want, _ := r.encodeState(); !bytes.Equal(r.recorder().Section(result.State), want.cbor) {
+		t.Error("the result lacks a change that no update has seen")
+	}
+	wantSaved(0)
 }
 
 // BenchmarkLargeState measures a tick that changes 10 of 5,000 rows, without and with a journal.

@@ -6,6 +6,7 @@ import (
 	"unsafe"
 
 	"github.com/limpet-games/limpet/internal/peer"
+	"github.com/limpet-games/limpet/internal/state/mirror"
 	"github.com/limpet-games/limpet/internal/state/statesync"
 	"github.com/limpet-games/limpet/rooms/internal/share"
 	"github.com/limpet-games/limpet/wire"
@@ -130,6 +131,13 @@ func (r sharedRoom) CallReadOnly(f func() error) error {
 	r.enter(nil, 0) // a hang is not blamed on an input, and the call is never skipped: members would get no state
 	defer r.guard()
 	return f()
+}
+
+// Scanned passes the changed rows that an update has found on to the next result.
+func (r sharedRoom) Scanned(m *mirror.Mirror, changes []mirror.Change) {
+	if r.game.form != nil && r.recorder() != nil {
+		r.game.form.Hear(m, changes, r.game.moment)
+	}
 }
 
 // Applied returns the last input of a member that the room has applied.

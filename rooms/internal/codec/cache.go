@@ -12,9 +12,10 @@ import (
 // result is exactly that of Form.Append. A Cache is not safe for concurrent use.
 type Cache struct {
 	Form
-	Often bool        // the state is encoded after every change, so smaller collections are worth caching
-	size  int         // of the last encoding
-	large *largeCache // nil until the state has a large collection
+	Often bool          // the state is encoded after every change, so smaller collections are worth caching
+	Now   mirror.Moment // if set, Save relies on what Hear was told at that moment
+	size  int           // of the last encoding
+	large *largeCache   // nil until the state has a large collection
 }
 
 // largeCache is the part of a Cache that small states do not need.
@@ -23,6 +24,7 @@ type largeCache struct {
 	tables   map[tableKey]*cachedTable
 	waits    map[*node]wait // by type of collection
 	pointers addresses      // scratch for resolveRuns
+	scans    int            // of tables, in total
 	encoded  int            // rows that were encoded for the tables, in total
 }
 
@@ -57,6 +59,28 @@ func (c *Cache) Save(b []byte, v any) ([]byte, Marks, error) {
 		return c.save(b, v, someRows)
 	}
 	return c.save(b, v, manyRows)
+}
+
+// Hear takes the result of a scan by another mirror of one of the state's collections. If nothing has changed the state by the next
+// Save, that need not scan it again.
+func (c *Cache) Hear(m *mirror.Mirror, changes []mirror.Change, now mirror.Moment) {
+	if c.large == nil {
+		return
+	}
+	at, _ := m.Last()
+	for _, zeroed := range [...]bool{false, true} {
+		if t := c.large.tables[tableKey{at, nodeOf(m.Type()), zeroed}]; t != nil {
+			t.mirror.Hear(m, changes, now)
+		}
+	}
+}
+
+// Scans returns how often Save has searched a collection for changed rows itself.
+func (c *Cache) Scans() int {
+	if c.large == nil {
+		return 0
+	}
+	return c.large.scans
 }
 
 // save caches the collections that have at least the given number of rows.
@@ -126,11 +150,14 @@ func (e *encoder) cached(v reflect.Value, n *node) (bool, error) {
 	case t == nil && c.waits[n].until > c.round, t != nil && t.used == c.round:
 		return false, nil
 	case t == nil:
-		t = &cachedTable{of: n, mirror: mirror.New(shape), made: c.round}
+		t = &cachedTable{of: n, mirror: mirror.NewFollower(shape), made: c.round}
 		c.tables[key] = t
 	}
 	t.used = c.round
-	changes := t.mirror.Scan(p)
+	changes, scanned := t.mirror.Scan(p, e.cache.Now)
+	if scanned {
+		c.scans++
+	}
 	if t.mirror.Volatile() > count/churn || t.made != c.round && len(changes) > count/churn+1 {
 		delete(c.tables, key)
 		c.pause(n)

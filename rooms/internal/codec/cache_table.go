@@ -16,7 +16,7 @@ import (
 // they are saved.
 type cachedTable struct {
 	of         *node
-	mirror     *mirror.Mirror
+	mirror     *mirror.Follower
 	blocks     []*block // none is empty; those of a list are full, except the last
 	made, used int      // rounds
 }

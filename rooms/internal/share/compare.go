@@ -16,6 +16,7 @@ import (
 func (s *Sync) compareState() bool {
 	if s.shadow == nil {
 		s.shadow = statesync.NewShadow(s.plan, s.room)
+		s.shadow.OnScan(s.room.Scanned)
 	}
 	s.shadow.SetTime(s.room.Wall(), s.hurried)
 	s.stale, s.hasOutput, s.hurried, s.faults.crowded = false, false, false, nil

@@ -22,6 +22,7 @@ import (
 	"reflect"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/state/mirror"
 	"github.com/limpet-games/limpet/internal/state/statesync"
 	"github.com/limpet-games/limpet/internal/sys/prefetch"
 	"github.com/limpet-games/limpet/rooms"
@@ -39,6 +40,8 @@ type Room interface {
 	TicksRun() uint64
 	// CallReadOnly runs f as a call of the handler that has no effects.
 	CallReadOnly(f func() error) error
+	// Scanned is the function for statesync.Shadow.OnScan.
+	Scanned(*mirror.Mirror, []mirror.Change)
 	Failure() error
 	Log() *slog.Logger
 }

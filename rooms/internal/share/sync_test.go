@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/peer"
+	"github.com/limpet-games/limpet/internal/state/mirror"
 	"github.com/limpet-games/limpet/internal/state/statesync"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/stream"
@@ -47,15 +48,16 @@ func (h *table) Shared() rooms.View {
 	return &struct{ Guests int }{h.shown.Guests}
 }
 
-func (h *table) Applied(uint64) uint64             { return 0 }
-func (h *table) Connected(uint64) bool             { return true }
-func (h *table) Now() time.Time                    { return h.now }
-func (h *table) Wall() time.Time                   { return h.now }
-func (h *table) Paced() bool                       { return false }
-func (h *table) TicksRun() uint64                  { return 0 }
-func (h *table) CallReadOnly(f func() error) error { return f() }
-func (h *table) Failure() error                    { return nil }
-func (h *table) Log() *slog.Logger                 { return slog.New(slog.DiscardHandler) }
+func (h *table) Scanned(*mirror.Mirror, []mirror.Change) {}
+func (h *table) Applied(uint64) uint64                   { return 0 }
+func (h *table) Connected(uint64) bool                   { return true }
+func (h *table) Now() time.Time                          { return h.now }
+func (h *table) Wall() time.Time                         { return h.now }
+func (h *table) Paced() bool                             { return false }
+func (h *table) TicksRun() uint64                        { return 0 }
+func (h *table) CallReadOnly(f func() error) error       { return f() }
+func (h *table) Failure() error                          { return nil }
+func (h *table) Log() *slog.Logger                       { return slog.New(slog.DiscardHandler) }
 
 // meter is a port that counts bytes.
 type meter struct{ bytes *int }
