@@ -36,21 +36,27 @@ func (r *run) flood(s step, p *Player) {
 	name := checkGrowth.in(p.rt.kind.Name)
 	batch := max(1, min(floodBatch, floodBatchBytes/(len(s.data)+1)))
 	lasts := r.canRepeat(s, p)
-	for sent, measureAt, before := 0, batch, r.checks.states(); lasts(); {
+	first := r.checks.states()
+	for sent, measured, measureAt, before := 0, 0, batch, first; lasts(); {
 		r.repeat(s, p, batch)
 		if sent += batch; sent < measureAt {
 			continue
 		}
 		r.advance(2*r.w.net.latency, nil)
 		after := r.checks.states()
-		if after-before < sent/4 || r.failure != nil { // less than a byte for two of the latest inputs
+		if after-before < min(sent/4, (sent-measured)/2) || r.failure != nil { // less than a byte for two of the latest inputs
 			break
 		}
 		if sent >= shortFlood && (r.floodsBriefly || r.ignores(name)) {
 			r.found(name, growsForEver)
 			break
 		}
-		before, measureAt = after, 2*sent
+		// It is measured after twice the inputs, or just after it should have exceeded the limit.
+		left := (maxGrowth() + first - after) * (sent - measured) / max(after-before, 1)
+		if left < 0 { // several rooms share the growth
+			left = sent
+		}
+		before, measured, measureAt = after, sent, sent+min(sent, left+sent/16)
 	}
 	r.endRepeats()
 }

@@ -110,6 +110,8 @@ func (g *auction) bid(_ rooms.Room, m rooms.Member, b Bid) (any, error) {
 		s.Notes = s.Notes[1:]
 	}
 	switch g.bug {
+	case "growth":
+		s.Notes[len(s.Notes)-1] += strings.Repeat("receipt ", 16)
 	case "panic":
 		s.Sold /= b.Gold
 	case "cut":

@@ -39,7 +39,7 @@ func (p *Player) Sees(to any) {
 }
 
 // The first verifiedUpdates state updates are checked for side effects. After
-// that at most one in verifyEvery is, because each check encodes the state twice.
+// that at most one in verifyEvery is, because each check reads the state twice.
 const (
 	verifiedUpdates = 100
 	verifyEvery     = 64

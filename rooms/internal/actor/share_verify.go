@@ -16,8 +16,8 @@ import (
 
 // ShareNow is like Share, for tests. It defers nothing, and returns an error if
 // the state cannot be shared as declared. If verify is set, it also returns an
-// error if Shared, Eye or At has side effects; that check encodes the state
-// twice.
+// error if Shared, Eye or At has side effects; that check searches the
+// state for changes twice.
 func (r *Room) ShareNow(now time.Time, verify bool) error {
 	defer func() {
 		if r.feed != nil && r.beginEvent(now) {
@@ -47,7 +47,10 @@ func (r *Room) ShareNow(now time.Time, verify bool) error {
 // verify calls update, and returns an error if that changes the state or uses
 // the random source.
 func (r *Room) verify(update func()) error {
-	before, err := r.encodeState()
+	first, second := bodies.Get().(*bytes.Buffer), bodies.Get().(*bytes.Buffer)
+	defer release(first)
+	defer release(second)
+	before, err := r.encodeChanged(first)
 	if err != nil { // the next checkpoint reports this error
 		update()
 		return nil
@@ -57,18 +60,29 @@ func (r *Room) verify(update func()) error {
 	*r.rng = *rand.New(source)
 	update()
 	*r.rng = rng
-	after, err := r.encodeState()
+	after, err := r.encodeChanged(second)
 	switch {
 	case err != nil:
 		return fmt.Errorf("encode state: %w", err)
 	case source.draws > 0:
 		return errors.New("the handler uses Rand in Shared, Eye or At, which must be read-only: use it in another method, and keep " +
 			"the result in State")
-	case !bytes.Equal(before.cbor, after.cbor):
+	case !bytes.Equal(before, after):
 		return fmt.Errorf("the handler changes State%s in Shared, Eye or At, which must be read-only: a replay does not call them, "+
-			"and would diverge; have Shared fill a value outside State", difference(codec.Plain(before.cbor), codec.Plain(after.cbor)))
+			"and would diverge; have Shared fill a value outside State", difference(codec.Plain(before), codec.Plain(after)))
 	}
 	return nil
+}
+
+// encodeChanged encodes the state into the empty buffer b. Of a large state it encodes only the rows that have changed since the last time.
+func (r *Room) encodeChanged(b *bytes.Buffer) (_ []byte, err error) {
+	if r.game.state == nil {
+		return nil, nil
+	}
+	defer catch(&err)
+	state, _, err := r.game.form.Save(b.AvailableBuffer(), r.game.state)
+	b.Write(state)
+	return b.Bytes(), err
 }
 
 // counted counts the values taken from a random source.

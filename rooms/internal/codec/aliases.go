@@ -97,6 +97,9 @@ func (s *search) run(state reflect.Value, n *node) (found []string) {
 	s.entered, s.routes = map[place]bool{}, map[route]*route{}
 	s.add(state.Pointer(), 1, n.t, nil)
 	s.value(state.Elem(), n, nil)
+	if len(s.regions) > sampleValues && !overlap(s.regions) {
+		return nil
+	}
 	slices.SortFunc(s.regions, func(a, b region) int { return cmp.Or(cmp.Compare(a.from, b.from), cmp.Compare(b.to, a.to)) })
 	var outer region
 	described := map[[2]*route]bool{}
@@ -113,6 +116,28 @@ func (s *search) run(state reflect.Value, n *node) (found []string) {
 	}
 	slices.Sort(found)
 	return found[:min(len(found), maxAliases)]
+}
+
+// overlap reports whether two regions share a byte. For many regions, that is several times faster than sorting them.
+func overlap(regions []region) bool {
+	const pageBytes = 8 << 10
+	pages := map[uintptr]*[pageBytes / 64]uint64{} // a bit for each byte
+	for _, r := range regions {
+		for at := r.from; at < r.to; {
+			page := pages[at/pageBytes]
+			if page == nil {
+				page = new([pageBytes / 64]uint64)
+				pages[at/pageBytes] = page
+			}
+			n := min(r.to-at, 64-at%64)
+			word, bits := &page[at%pageBytes/64], (uint64(1)<<n-1)<<(at%64)
+			if *word&bits != 0 {
+				return true
+			}
+			*word, at = *word|bits, at+n
+		}
+	}
+	return false
 }
 
 // describe names r and a region that begins within it.
@@ -135,15 +160,18 @@ func (r region) describe(inner region) string {
 
 func (s *search) add(at uintptr, count int, t reflect.Type, to *route) {
 	if size := uintptr(count) * t.Size(); size > 0 {
+		if len(s.regions) == cap(s.regions) { // append would copy a large list many times
+			s.regions = slices.Grow(s.regions, len(s.regions))
+		}
 		s.regions = append(s.regions, region{at, at + size, t, to})
 	}
 }
 
 // enter reports whether this is the first visit of a place. A state may have cycles.
 func (s *search) enter(p place) bool {
-	first := !s.entered[p]
+	had := len(s.entered)
 	s.entered[p] = true
-	return first
+	return len(s.entered) > had
 }
 
 func (s *search) value(v reflect.Value, n *node, at *route) {
@@ -214,7 +242,10 @@ func (s *search) record(v reflect.Value, n *node, at *route) {
 	}
 	for i := range n.fields {
 		f := &n.fields[i]
-		if fv, ok := valueAt(v, f.index); ok && f.node.refers {
+		if !f.node.refers {
+			continue
+		}
+		if fv, ok := valueAt(v, f.index); ok {
 			s.value(fv, f.node, s.follow(at, n, f))
 		}
 	}
@@ -223,8 +254,10 @@ func (s *search) record(v reflect.Value, n *node, at *route) {
 // follow extends a route by a field. All rows of a collection share the result.
 func (s *search) follow(parent *route, owner *node, f *field) *route {
 	r := route{parent, owner, f}
-	if s.routes[r] == nil {
-		s.routes[r] = new(r)
+	known := s.routes[r]
+	if known == nil {
+		known = new(r)
+		s.routes[r] = known
 	}
-	return s.routes[r]
+	return known
 }

@@ -14,6 +14,7 @@ type (
 	}
 	mounted struct{ *fighter }
 	fight   struct {
+		Crowd         [][]byte
 		Boss, Current *fighter
 		Hero          fighter
 		Party         []fighter
@@ -51,7 +52,11 @@ func TestAliases(t *testing.T) {
 		s := &fight{Boss: &fighter{9, []string{"club"}}, Party: make([]fighter, 2), Loot: map[string]int{}, Board: make([]byte, 4)}
 		tt.change(s)
 		sampled, _ := FormOf(s).SampleAliases(s)
-		for _, found := range [][]string{FormOf(s).Aliases(s), sampled} {
+		small := FormOf(s).Aliases(s)
+		for range 2 * sampleValues {
+			s.Crowd = append(s.Crowd, make([]byte, 3))
+		}
+		for _, found := range [][]string{small, sampled, FormOf(s).Aliases(s)} {
 			if got := strings.Join(found, "; "); got != tt.want {
 				t.Errorf("%s: got %q, want %q", name, got, tt.want)
 			}
