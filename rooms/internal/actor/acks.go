@@ -100,6 +100,11 @@ func (r *Room) countAll() {
 
 func (r *Room) sendAcks() {
 	r.mustStore() // a client takes an acknowledged input that a crash undoes for a rewind
+
+	// If these acks leave only once all entries are stored, no second one needs to follow.
+	if r.gatesOutput() {
+		r.ackEntries(r.commit.LastEntry())
+	}
 	for _, q := range r.out.portList {
 		q.acks = q.acks[:0]
 	}

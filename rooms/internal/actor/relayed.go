@@ -76,8 +76,12 @@ func (r *Room) Relayed() int {
 
 // Releases returns the last entry whose output may be sent, once the store has the entries up to the given one.
 func (r *Room) Releases(stored uint64) uint64 {
-	if n := r.Relayed(); n > 0 && stored+1 >= r.firstUnwritten() {
-		return max(stored, r.firstUnwritten()+uint64(n)-1)
+	n := r.Relayed()
+	if n == 0 || stored+1 < r.firstUnwritten() {
+		return stored
 	}
-	return stored
+	if !r.recorder().relayed.onlyInputs() { // their ack may be among the output, and the write may be late
+		return stored
+	}
+	return max(stored, r.firstUnwritten()+uint64(n)-1)
 }

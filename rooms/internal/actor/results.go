@@ -96,6 +96,13 @@ func (r *Room) appendResult(b *bytes.Buffer, s *recording, room *description, fo
 		r.appendPieces(EntryResult, encoded)
 	}
 	s.covered, s.stateKnown, s.relayed.fields = r.commit.LastEntry(), true, room.fields
+	r.commit.Recorded()
+}
+
+// ResultIsCurrent reports whether the last result has all of the room's changes, and nothing waits for a checkpoint.
+func (r *Room) ResultIsCurrent() bool {
+	recorded := r.RecordsResults() && r.recorder().covered == r.commit.LastEntry() && r.commit.InJournal()
+	return recorded && !r.mail.changed() && len(r.held) == 0 && !r.HasRedirects() // Saved releases those
 }
 
 // description is a room that is encoded for a result.

@@ -39,6 +39,8 @@ type Log struct {
 	dirty        bool // something may have changed since the last checkpoint
 	encoded      bool // this instance has made a checkpoint
 	urgent       bool
+	unrecorded   bool // something may have changed since the journal's last result
+	promised     bool // only the next checkpoint fulfills a promise
 
 	checkpoint, storedCheckpoint uint64 // the latest, and the latest that is stored
 	entry, storedEntry           uint64
@@ -52,7 +54,7 @@ func New(checkpointed bool, lastEntry uint64) Log {
 }
 
 // Changed reports a change that nothing waits for.
-func (l *Log) Changed() { l.dirty = true }
+func (l *Log) Changed() { l.dirty, l.unrecorded = true, true }
 
 // Journaled reports a change of the current event, which a replay repeats. It
 // requests a checkpoint only if that event is not in the journal.
@@ -60,7 +62,7 @@ func (l *Log) Journaled() Promise {
 	if !l.records() {
 		return l.Unjournaled()
 	}
-	l.dirty = true
+	l.Changed()
 	return l.Current()
 }
 
@@ -78,7 +80,7 @@ func (l *Log) BeforeOutput() Promise {
 	if !l.journaling {
 		return l.Unjournaled()
 	}
-	l.dirty = true
+	l.Changed()
 	return Promise{}
 }
 
@@ -112,7 +114,10 @@ func (l *Log) Current() Promise {
 
 // NextCheckpoint returns a promise that the next checkpoint fulfills, without
 // requesting it.
-func (l *Log) NextCheckpoint() Promise { return Promise{checkpoint: l.checkpoint + 1} }
+func (l *Log) NextCheckpoint() Promise {
+	l.promised = true
+	return Promise{checkpoint: l.checkpoint + 1}
+}
 
 // NextEntry is like NextCheckpoint, but the next journal entry also fulfills
 // the promise.
@@ -149,7 +154,7 @@ func (l *Log) Mark() Point {
 }
 
 // Encoded tells the log that the host has taken a checkpoint of the last Mark.
-func (l *Log) Encoded() { l.dirty, l.urgent, l.encoded = false, false, true }
+func (l *Log) Encoded() { l.dirty, l.urgent, l.promised, l.encoded = false, false, false, true }
 
 // Saved tells the log that the checkpoint of p is stored. It returns false if a
 // later one already was.

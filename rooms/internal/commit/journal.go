@@ -31,6 +31,12 @@ func (l *Log) LastEntry() uint64 { return l.entry }
 // Appended tells the log that the entries up to n are stored.
 func (l *Log) Appended(n uint64) { l.storedEntry = max(l.storedEntry, n) }
 
+// Recorded tells the log that the journal has a result with all changes so far.
+func (l *Log) Recorded() { l.unrecorded = false }
+
+// InJournal reports whether the journal's results make another checkpoint unnecessary.
+func (l *Log) InJournal() bool { return l.encoded && !l.unrecorded && !l.promised }
+
 // DependOn makes further output wait for an entry.
 func (l *Log) DependOn(entry uint64) { l.output = max(l.output, entry) }
 

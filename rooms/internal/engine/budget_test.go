@@ -2,6 +2,7 @@ package engine
 
 import (
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -116,7 +117,7 @@ func TestBudgetSpacesCheckpointsOfJournals(t *testing.T) {
 		withSender(t, load, func(c *messageCluster, send func(string)) {
 			n := c.savesIn(func() {
 				for range 60 {
-					send("more")
+					send(strings.Repeat("more", 500)) // enough for the journal to outgrow its checkpoint
 					time.Sleep(time.Second)
 				}
 			})

@@ -50,10 +50,13 @@ func (r *room) durable() bool { return r.kind.Durability != rooms.None() }
 func (r *room) checkpoint(now time.Time) {
 	r.expireBase(now)
 	repeats := r.takeRepeat(now)
-	if r.save.changed.IsZero() && r.actor.Dirty() && !r.asStored() {
+	switch {
+	case r.journalSuffices(now):
+		r.save.changed = time.Time{}
+	case r.save.changed.IsZero() && r.actor.Dirty() && !r.asStored():
 		r.save.changed = now
 	}
-	f, wanted := r.saveFacts()
+	f, wanted := r.saveFacts(now)
 	if !wanted {
 		return
 	}

@@ -310,6 +310,22 @@ func TestJournalIsCutByItsSize(t *testing.T) {
 	})
 }
 
+func TestQuietJournaledRoomSavesOnlyWhenItsCheckpointExpires(t *testing.T) {
+	inSaver(t, journaled(tallyKind()), nil, func(s *saver) {
+		info := func() api.RoomInfo { return s.table.find(one).info(time.Now()) }
+		before := info().Saves
+		s.play(20, 3*time.Second)
+		if i := info(); i.Saves != before || i.Unsaved != 0 {
+			s.Errorf("%d saves for 20 moves, and unsaved for %.0f s", i.Saves-before, i.Unsaved)
+		}
+		s.wantStored(s.made)
+		time.Sleep(3 * saving.MaxBaseAge)
+		if n := info().Saves - before; n != 1 || s.journalBytes() > 0 {
+			s.Errorf("%d saves of the idle room leave a journal of %d bytes, want one and none", n, s.journalBytes())
+		}
+	})
+}
+
 // canvas has an owner and a time for each pixel. The input "fill N" paints N new pixels, and any other repaints 50.
 type canvas struct {
 	rooms.Base

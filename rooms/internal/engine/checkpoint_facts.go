@@ -11,7 +11,7 @@ import (
 
 // saveAt returns when the next checkpoint is due. The time is zero if none is wanted, or if it is blocked.
 func (r *room) saveAt(now time.Time) (at time.Time, blocked bool) {
-	f, wanted := r.saveFacts()
+	f, wanted := r.saveFacts(now)
 	if !wanted {
 		return r.baseExpires(), false
 	}
@@ -20,8 +20,11 @@ func (r *room) saveAt(now time.Time) (at time.Time, blocked bool) {
 }
 
 // saveFacts returns the room's facts, or false if it wants no checkpoint. Most steps then need not gather them.
-func (r *room) saveFacts() (f saving.Facts, wanted bool) {
+func (r *room) saveFacts(now time.Time) (f saving.Facts, wanted bool) {
 	f.Changes, f.Journal = r.changes(), r.journalNeed()
+	if r.journalSuffices(now) {
+		f.Changes = saving.Unchanged
+	}
 	if !r.durable() || !r.save.Wanted(f.Changes, f.Journal) {
 		return f, false
 	}
@@ -78,7 +81,7 @@ func (r *room) asStored() bool { return r.save.Postponed(r.changes()) }
 
 // unsaved reports whether the room has changes that are not in the store.
 func (r *room) unsaved() bool {
-	changed := r.actor.Dirty() && !r.asStored()
+	changed := r.actor.Dirty() && !r.asStored() && !r.journalSuffices(time.Now())
 	return r.durable() && (changed || !r.save.Settled())
 }
 

@@ -117,22 +117,24 @@ func TestOnlyChangesWaitForTheStore(t *testing.T) {
 		resume()
 		p.waitAck(t, 201, 201)
 
+		p.input(202, "cursor whose ack postpones the next")
+		p.waitAck(t, 202, 202)
 		resume = v.hang()
-		p.input(202, "cursor before")
+		p.input(203, "cursor before")
 		synctest.Wait()
-		p.input(203, "stroke")
+		p.input(204, "stroke")
 		synctest.Wait()
-		p.input(204, "cursor after")
+		p.input(205, "cursor after")
 		synctest.Wait()
 		if before, stroke, after := p.shown("cursor before"), p.shown("stroke"), p.shown("cursor after"); before != 1 || stroke+after > 0 {
 			t.Errorf("without the store, members see a cursor %d times, a stroke %d times, and the next cursor %d times", before, stroke, after)
 		}
 		time.Sleep(200 * time.Millisecond)
-		if slices.ContainsFunc(p.list(), func(h heard) bool { return h.ack.Applied > 201 }) {
+		if slices.ContainsFunc(p.list(), func(h heard) bool { return h.ack.Applied > 202 }) {
 			t.Error("an input that the store lacks is acknowledged")
 		}
 		resume()
-		p.waitAck(t, 204, 204)
+		p.waitAck(t, 205, 205)
 		if p.shown("stroke")+p.shown("cursor after") != 2 || storedEasel(t, mem, k).state.Strokes != 1 {
 			t.Errorf("the stroke is not shown, or not stored: %v", p.list())
 		}

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -78,18 +79,48 @@ type heavyRoom struct {
 	}
 }
 
-func (h *heavyRoom) Input(rooms.Room, rooms.Member, []byte) { h.state.Moves++ }
+func (h *heavyRoom) Input(_ rooms.Room, _ rooms.Member, data []byte) {
+	if string(data) != "cursor" {
+		h.state.Moves++
+	}
+}
+
+func heavyKind(encoded *atomic.Int32) rooms.Kind {
+	return methods.Routed(rooms.Kind{Name: "heavy", Durability: rooms.Journal(), New: func() rooms.Handler {
+		h := new(heavyRoom)
+		h.state.Heavy.encoded = encoded
+		return h
+	}})
+}
 
 func (h *heavyRoom) State() any { return &h.state }
+
+// The ack falls due while the room rests after it has found that the input changed nothing.
+func TestAckOfARelayedInputWaitsForALateWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := start(t, newMemStore(), "a#1", heavyKind(new(atomic.Int32)))
+		_, p, _ := joined(t, h, "heavy/one")
+		time.Sleep(10 * time.Second)
+		for n := wire.Input(1); n < 6; n += 2 { // a periodic save may write one of the cursors early
+			p.input(n, "move")
+			time.Sleep(80 * time.Millisecond)
+			resume := h.store.hang()
+			p.input(n+1, "cursor")
+			time.Sleep(200 * time.Millisecond)
+			if slices.ContainsFunc(p.list(), func(h heard) bool { return h.ack.Applied > n }) {
+				t.Errorf("input %d is acknowledged, which the store lacks", n+1)
+			}
+			resume()
+			p.waitAck(t, n+1, n+1)
+			time.Sleep(time.Second)
+		}
+	})
+}
 
 func TestEventsShareAnExpensiveResult(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var encoded atomic.Int32
-		a := startLinked(t, newMemStore(), "a#1", methods.Routed(rooms.Kind{Name: "heavy", Durability: rooms.Journal(), New: func() rooms.Handler {
-			h := new(heavyRoom)
-			h.state.Heavy.encoded = &encoded
-			return h
-		}}))
+		a := startLinked(t, newMemStore(), "a#1", heavyKind(&encoded))
 		activate(t, a.Host, "heavy/one", wire.ModeJoinOrCreate, 0)
 		g := dialGateway(t, "g#1", "a#1", a.addr)
 		p := newPlayer(g, g.ear, "heavy/one", 7, 100)

@@ -115,6 +115,36 @@ func TestOutputWaitsForTheJournal(t *testing.T) {
 	})
 }
 
+// A kind that degrades may send an ack whose input is not stored, so only a second one can say that it is.
+func TestMoveCausesOneAck(t *testing.T) {
+	for d, want := range map[rooms.Durability][]wire.Input{rooms.Journal(): {2}, rooms.Journal().Degrading(): {1, 2}} {
+		k := tallyKind()
+		k.Durability = d
+		inSaver(t, k, nil, func(s *saver) {
+			s.player.forget()
+			durable := func() (all []wire.Input) {
+				for _, h := range s.player.list() {
+					if h.kind == peer.KindAcks {
+						all = append(all, h.ack.Durable)
+					}
+				}
+				return all
+			}
+			resume := s.store.hang()
+			s.player.input(2, "move 2")
+			time.Sleep(freezeAfter / 2)
+			if got := durable(); len(got) > 0 {
+				s.Errorf("acks %v while the store hangs", got)
+			}
+			resume()
+			time.Sleep(3 * time.Second)
+			if got := durable(); !slices.Equal(got, want) {
+				s.Errorf("degrades %t: the acks have durable %v, want %v", d.Degrades(), got, want)
+			}
+		})
+	}
+}
+
 func TestDegradingRoomPlaysOnAndReturnsToItsJournal(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

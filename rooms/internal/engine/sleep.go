@@ -8,9 +8,9 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/timer"
 )
 
-// An idle room sleeps: it frees its buffers. An input schedules an ack, so a room with active players stays awake.
+// An idle room sleeps: it frees its buffers. Rooms fall asleep on whole seconds, so that they share a wake-up.
 const (
-	sleepAfter = time.Second      // of idleness, until a room sleeps
+	sleepAfter = 5 * time.Second  // of idleness, until a room sleeps
 	shortPause = 10 * time.Second // a room stays awake for a deadline within this time
 )
 
@@ -20,16 +20,19 @@ type roomTimer struct {
 	*timer.Timer
 	due  time.Time   // zero if nothing is
 	far  bool        // the timer is set to sleepAfter, not to due
+	from int64       // if far, the second in which it was set
 	rung atomic.Bool // it has fired, though perhaps for an earlier setting
 }
 
 // set is called after each step. It resets the timer only if necessary.
 func (t *roomTimer) set(now, due time.Time, maySleep bool) {
 	far := maySleep && (due.IsZero() || due.Sub(now) > shortPause)
-	if far != t.far || !far && !due.Equal(t.due) {
+	isSet := far == t.far && (far && t.from == now.Unix() || !far && due.Equal(t.due))
+	if !isSet {
 		switch t.rung.Store(false); {
 		case far:
-			t.Set(now, sleepAfter)
+			t.from = now.Unix()
+			t.Set(now, sleepAfter+untilWholeSecond(now))
 		case due.IsZero():
 			t.Stop()
 		default:
@@ -37,6 +40,10 @@ func (t *roomTimer) set(now, due time.Time, maySleep bool) {
 		}
 	}
 	t.due, t.far = due, far
+}
+
+func untilWholeSecond(now time.Time) time.Duration {
+	return time.Second - time.Duration(now.Nanosecond())
 }
 
 // ring is called by the room's timer.

@@ -89,6 +89,26 @@ func TestRoomWithInputsStaysAwake(t *testing.T) {
 	})
 }
 
+func TestRoomsFallAsleepTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := start(t, newMemStore(), "a#1", fleetingKind())
+		joined(t, h, "fleeting/one")
+		joined(t, h, "fleeting/two")
+		fallAsleep(t, h)
+		time.Sleep(untilWholeSecond(time.Now()))
+		for _, r := range h.table.all() {
+			time.Sleep(300 * time.Millisecond)
+			r.box.wake()
+		}
+		time.Sleep(sleepAfter + untilWholeSecond(time.Now()) - time.Millisecond)
+		before := awakeRooms(t, h)
+		time.Sleep(time.Millisecond)
+		if after := awakeRooms(t, h); before != 2 || after != 0 {
+			t.Errorf("%d rooms are awake before the whole second, and %d after it", before, after)
+		}
+	})
+}
+
 // The fake clock has inputs come at the very moments at which the room looks whether to sleep.
 func TestInputMeetsARoomThatFallsAsleep(t *testing.T) {
 	inputs := 200
@@ -102,7 +122,7 @@ func TestInputMeetsARoomThatFallsAsleep(t *testing.T) {
 		for n := 1; n <= inputs; n++ {
 			fallAsleep(t, h)
 			r.box.wake()
-			time.Sleep(sleepAfter)
+			time.Sleep(sleepAfter + untilWholeSecond(time.Now()))
 			l.forget()
 			p.moves(n, n)
 			h.Players(func(string) bool { return true }, 1)

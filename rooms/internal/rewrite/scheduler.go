@@ -99,6 +99,9 @@ func (s *Scheduler) Beat(h Heartbeat) {
 // keep each for at least Window by this clock.
 func (s *Scheduler) Uptime() time.Duration { return time.Duration(s.uptime.Load()) }
 
+// Anonymous reports whether the store does not name its server, so that rule 2 applies to all writes.
+func (s *Scheduler) Anonymous() bool { return s.anonymous.Load() }
+
 // Covers reports whether all writes are still retained after a rollback that lost the given number of heartbeats.
 func (s *Scheduler) Covers(lost uint64) bool {
 	return time.Duration(lost+1)*s.interval <= Window && s.Uptime()-time.Duration(s.evicted.Load()) > Window
