@@ -8,9 +8,13 @@ import (
 
 // The rules of "When a ping is overdue" in docs/reference/protocol.md.
 const (
-	quietAfter   = 500 * time.Millisecond // silence after traffic, until a ping
-	repeatAfter  = time.Second            // from a pong to the next ping
-	activeFor    = 10 * time.Second       // from the last traffic until those pings stop
+	quietAfter   = 500 * time.Millisecond  // silence after traffic, until a ping
+	repeatAfter  = time.Second             // from a pong to the next ping
+	activeFor    = 10 * time.Second        // from the last traffic until those pings stop
+	waitingFor   = 3200 * time.Millisecond // silence until a ping, while no message is expected
+	burstFor     = 250 * time.Millisecond  // messages within this time count as one
+	streamGap    = 1200 * time.Millisecond // the longest gap in a stream of messages
+	gapJitter    = 100 * time.Millisecond  // by which the next gap may be longer
 	basePatience = 300 * time.Millisecond
 	minPatience  = 500 * time.Millisecond
 	unknownRTT   = 500 * time.Millisecond
@@ -35,13 +39,34 @@ type liveness struct {
 	activeUntil time.Duration
 	large       int // size of the last large message, until a later ping is answered
 	largeAt     time.Duration
+
+	burstAt      time.Duration // when the gateway's last burst of traffic began
+	gap          time.Duration // between its last two bursts
+	patientUntil time.Duration // silence needs no ping until then, unless a reply is awaited
 }
 
-// heard records any message from the gateway.
-func (l *liveness) heard(now time.Duration) {
+// heard records a message from the gateway. isTraffic is false for a heartbeat.
+func (l *liveness) heard(now time.Duration, size int, isTraffic bool) {
 	l.heardAt, l.askedAt, l.pingAt = now, 0, never
 	if now < l.activeUntil {
 		l.pingAt = now + repeatAfter
+	}
+	if isTraffic {
+		l.traffic(now, size)
+		l.expectNext(now)
+	} else if now >= l.patientUntil {
+		l.patientUntil = now + waitingFor
+	}
+}
+
+// expectNext expects the next message of a stream after the same gap as the last.
+func (l *liveness) expectNext(now time.Duration) {
+	if now-l.burstAt >= burstFor {
+		l.gap, l.burstAt = now-l.burstAt, now
+	}
+	l.patientUntil = now + waitingFor
+	if l.gap <= streamGap {
+		l.patientUntil = now + l.gap + gapJitter
 	}
 }
 
@@ -49,6 +74,7 @@ func (l *liveness) heard(now time.Duration) {
 func (l *liveness) traffic(now time.Duration, size int) {
 	l.activeUntil = now + activeFor
 	l.pingAt = min(l.pingAt, now+quietAfter)
+	l.patientUntil = min(l.patientUntil, now+quietAfter)
 	if size > largeMessage {
 		l.large, l.largeAt = size, now
 	}

@@ -346,6 +346,7 @@ export class Client extends Emitter {
       hello: () => this.#hello(),
       isWaiting: () => this.#rooms.size + this.#lists.size + this.#watches.size + this._calls.size > 0,
       awaitsState: () => this.#lists.size > 0 || [...this.#rooms].some((room) => room._awaitsState),
+      awaitsReply: () => this.#lists.size + this._calls.size > 0 || [...this.#rooms].some((room) => room._awaitsReply),
       opened: () => this.#requestAll(),
       accepts: (welcome) => this.#accepts(welcome),
       welcomed: (welcome) => this.#welcomed(welcome),

@@ -32,20 +32,22 @@ export class Connection {
   #timer = null; // of the next beat
   #checkedAt = 0;
   #quiet = 0; // ms without a message, as #beat counts them
-  #used = true; // since the last beat, for anything but heartbeats
-  #usedAt = 0;
+  #rttRead = true; // since the last beat
+  #rttReadAt = 0;
   #keptAliveAt = -Infinity;
   /** @type {?number} */
   #rtt = null;
   #pongedAt = 0;
   #deadlines = new Map(); // name -> function that cancels the deadline
 
-  constructor({ url, socket, env, lateMs, openMs, helloMs, pingMs, rtt, isNeeded, awaitsState, onLate, onOpen, onWelcome, onFrame, onDoubt, onEnd }) {
+  constructor({ url, socket, env, lateMs, openMs, helloMs, pingMs, rtt, isNeeded, awaitsState, awaitsReply,
+    onLate, onOpen, onWelcome, onFrame, onDoubt, onEnd }) {
     Object.assign(this, { socket, env, pingMs, isNeeded, onOpen, onWelcome, onFrame, onEnd });
     this.url = url;
     this.#liveness = new Liveness(env, rtt, {
       matters: () => this.#isWatched,
       isSeen: () => this.welcome !== null && !isHidden(),
+      awaitsReply,
       expected: () => (awaitsState() ? TLS_RECORD : 0),
       ping: () => this.#ping(),
       changed: onDoubt,
@@ -73,7 +75,7 @@ export class Connection {
 
   /** The smoothed round-trip time. Reading it keeps it up to date. */
   get rtt() {
-    this.#used = true;
+    this.#rttRead = true;
     return this.#rtt;
   }
 
@@ -102,14 +104,12 @@ export class Connection {
 
   /** Sends a control frame, ahead of all queued inputs. */
   send(frame) {
-    this.#used = true;
     this.#liveness.traffic(frame.length);
     if (!this.ended) this.#out.send(frame);
   }
 
   /** Queues a room that has inputs to send. */
   queue(room) {
-    this.#used = true;
     this.#liveness.traffic(room._due);
     if (!this.ended) this.#out.queue(room);
   }
@@ -175,7 +175,6 @@ export class Connection {
       return;
     }
     const isTraffic = frame !== null && frame.type !== Type.Pong;
-    this.#used ||= isTraffic;
     this.#liveness.heard(data.byteLength, isTraffic);
     if (this.ended) return; // by a listener for the end of a doubt
     if (!frame) this.#keptAlive();
@@ -212,8 +211,8 @@ export class Connection {
   }
 
   #noteUse(now) {
-    if (this.#used) this.#usedAt = now;
-    this.#used = false;
+    if (this.#rttRead) this.#rttReadAt = now;
+    this.#rttRead = false;
   }
 
   #ping() {
@@ -227,7 +226,7 @@ export class Connection {
    */
   #idle(now) {
     return this.pingMs === undefined && Boolean(this.welcome) && this.heartbeat >= MIN_IDLE_HEARTBEAT &&
-      !this.#used && now - this.#usedAt >= this.heartbeat;
+      !this.#liveness.isBusy && !this.#rttRead && now - this.#rttReadAt >= this.heartbeat;
   }
 
   // A frame of an unknown type accompanies each WebSocket ping. If they repeat quickly, the gateway is missing the pongs.

@@ -22,6 +22,7 @@ const SHUTTING_DOWN = 'the gateway is shutting down';
  * @property {() => Promise<Uint8Array>} hello returns that frame, with fresh credentials
  * @property {() => boolean} isWaiting whether a room, a list, a watch or an HTTP call depends on the connection
  * @property {() => boolean} awaitsState whether a state of any size may be on its way
+ * @property {() => boolean} awaitsReply whether a state, an ack or a response is outstanding
  * @property {() => void} opened the hello has been sent
  * @property {(welcome: any) => boolean} accepts a welcome, or else has ended the connection
  * @property {(welcome: any) => void} welcomed
@@ -192,6 +193,7 @@ export class Connector {
       helloMs: helloMs ?? HELLO_MS,
       isNeeded: this.#owner.isWaiting,
       awaitsState: this.#owner.awaitsState,
+      awaitsReply: this.#owner.awaitsReply,
       onLate: () => this.#attemptLate(connection, lateMs),
       onOpen: () => this.#opened(connection, hello),
       onWelcome: (/** @type {any} */ welcome) => this.#welcomed(connection, welcome),

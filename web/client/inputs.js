@@ -31,6 +31,9 @@ export class Inputs {
   /** The number of the last input. */
   get last() { return this.next - 1; }
 
+  /** Whether an ack or an answer is outstanding. */
+  get waits() { return this.applied < this.last || this.requests.size > 0; }
+
   /**
    * Buffers a payload, and returns its number. An input with a key in latest replaces the previous one with that key,
    * unless an input without a key came between them, which must see the earlier value.

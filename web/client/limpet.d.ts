@@ -94,8 +94,8 @@ export interface ClientOptions {
   tokenMs?: number;
   /**
    * Ping interval in milliseconds, limited to half of the gateway's heartbeat interval. By default it is 2000, and pings
-   * pause while nothing is sent or received and `rtt` is not read. The gateway then keeps the connection alive.
-   * A visible page also pings for 10 s after any traffic, whenever the gateway is silent for up to a second.
+   * pause while few messages arrive and `rtt` is not read. The gateway then keeps the connection alive.
+   * For 10 s after any traffic, a visible page also pings whenever the gateway is silent for longer than expected.
    */
   pingMs?: number;
 }

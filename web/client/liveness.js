@@ -1,6 +1,10 @@
 const QUIET_MS = 500; // of silence after traffic, until a ping
 const REPEAT_MS = 1_000; // from a pong to the next ping
 const ACTIVE_MS = 10_000; // after the last traffic, until those pings stop
+const WAITING_MS = 3_200; // of silence until a ping, while no message is expected
+const BURST_MS = 250; // messages within this time count as one
+const STREAM_MS = 1_200; // the longest gap in a stream of messages
+const JITTER_MS = 100; // by which the next gap may be longer
 const MIN_PATIENCE_MS = 500;
 const UNKNOWN_RTT_MS = 500;
 const SAMPLES = 3; // slow round trips in succession that show a slow path
@@ -13,6 +17,7 @@ const SLOWEST_RATE = 8; // bytes per millisecond: 64 kbit/s
  * @typedef {object} Watched
  * @property {() => boolean} matters whether the client would replace it
  * @property {() => boolean} isSeen whether a player is looking
+ * @property {() => boolean} awaitsReply whether the gateway owes a response to something that the client has sent
  * @property {() => number} expected the size of a large message that may be on its way, or 0
  * @property {() => void} ping sends one, and calls asked
  * @property {() => void} changed is called when `doubted` has changed
@@ -36,6 +41,9 @@ export class Liveness {
   #wokeAt = null;
   #pingAt = Infinity;
   #activeUntil = -Infinity;
+  #burstAt; // when the gateway's last burst of traffic began
+  #gap = 0; // between its last two bursts
+  #patientUntil = -Infinity; // silence needs no ping until then, unless a reply is awaited
   #large = { size: 0, at: -Infinity }; // the last large message, until a later ping is answered
   /** @type {any} */
   #timer = null;
@@ -48,17 +56,31 @@ export class Liveness {
     this.#env = env;
     this.rtt = rtt;
     this.#watched = watched;
-    this.#heardAt = env.now();
+    this.#heardAt = this.#burstAt = env.now();
   }
+
+  /** Whether traffic arrives so often that no silence calls for a ping. */
+  get isBusy() { return Math.max(this.#gap, this.#env.now() - this.#burstAt) < QUIET_MS; }
 
   /** Records a message from the gateway. @param {number} size @param {boolean} isTraffic false for heartbeats */
   heard(size, isTraffic) {
     const now = this.#heardAt = this.#env.now();
     this.#askedAt = null;
     this.#pingAt = now < this.#activeUntil ? now + REPEAT_MS : Infinity;
-    if (isTraffic) this.traffic(size);
+    if (isTraffic) {
+      this.traffic(size);
+      this.#expectNext(now);
+    } else if (now >= this.#patientUntil) {
+      this.#patientUntil = now + WAITING_MS;
+    }
     this.#setDoubted(false);
     this.#arm();
+  }
+
+  /** Expects the next message of a stream after the same gap as the last. @param {number} now */
+  #expectNext(now) {
+    if (now - this.#burstAt >= BURST_MS) [this.#gap, this.#burstAt] = [now - this.#burstAt, now];
+    this.#patientUntil = now + (this.#gap <= STREAM_MS ? this.#gap + JITTER_MS : WAITING_MS);
   }
 
   /** Records a message in either direction that is not a heartbeat. @param {number} size */
@@ -66,6 +88,7 @@ export class Liveness {
     const now = this.#env.now();
     this.#activeUntil = now + ACTIVE_MS;
     this.#pingAt = Math.min(this.#pingAt, now + QUIET_MS);
+    this.#patientUntil = Math.min(this.#patientUntil, now + QUIET_MS);
     if (size > LARGE) this.#large = { size, at: now };
     this.#arm();
   }
@@ -106,12 +129,17 @@ export class Liveness {
     this.#timerAt = -Infinity;
   }
 
+  get #nextPing() {
+    const mayWait = this.#patientUntil > this.#pingAt && !this.#watched.awaitsReply();
+    return mayWait ? this.#patientUntil : this.#pingAt;
+  }
+
   /** When to ping or, if a ping is unanswered, to doubt. */
   get #due() {
     const rtt = this.rtt ?? UNKNOWN_RTT_MS;
     if (this.doubted) return Infinity;
     if (this.#wokeAt !== null) return Math.max(this.#wokeAt, this.#heardAt) + Math.max(300, 1.5 * rtt);
-    if (this.#askedAt === null) return this.#pingAt;
+    if (this.#askedAt === null) return this.#nextPing;
     // A WebSocket shows only whole messages, so a large one in transit looks like silence.
     const inTransit = Math.max(this.#large.size, this.#watched.expected()) / SLOWEST_RATE;
     return Math.max(this.#askedAt, this.#heardAt + QUIET_MS) + Math.max(MIN_PATIENCE_MS, 300 + 2 * rtt) + inTransit;

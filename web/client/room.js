@@ -248,6 +248,7 @@ export class Room extends View {
   }
 
   get _awaitsState() { return this._ref !== 0 || this._sharing.owed || this._sharing.incomplete; }
+  get _awaitsReply() { return this._awaitsState || this._inputs.waits; }
 
   get _currentStatus() {
     if (this.state === 'left') return 'left';
@@ -522,7 +523,7 @@ export class Room extends View {
   // Resends inputs if no ack arrives. A room ignores duplicates.
   _watchAcks() {
     const { _inputs: inputs, _link: { env } } = this;
-    if (this._ackTimer || inputs.applied >= inputs.last && inputs.requests.size === 0) return;
+    if (this._ackTimer || !inputs.waits) return;
     const before = inputs.applied;
     this._ackTimer = env.setTimeout(() => {
       this._ackTimer = null;

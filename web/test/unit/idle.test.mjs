@@ -46,8 +46,7 @@ test('the first round trip after a pause replaces the average', async () => {
 for (const [what, use] of Object.entries({
   'rtt is read': (h) => h.client.rtt,
   'stats is read': (h) => h.client.stats,
-  'inputs are sent': (h) => h.room.send('x'),
-  'messages arrive': (h) => h.socket.deliver(say.ephemeral('x')),
+  'inputs get no ack': (h) => h.room.send('x'),
 })) {
   test(`pings resume while ${what}`, async () => {
     const h = await idle();

@@ -81,8 +81,10 @@ for (const rtt of [20, 200, 600]) {
   });
 }
 
-test('a player who only waits learns of the silence within 2 s, or within a heartbeat once idle', async () => {
-  for (const [quietMs, most, options] of [[100, 2_000], [1_950, 2_000], [8_000, 2_000], [33_000, 12_000], [33_000, 2_000, { pingMs: 1_000 }]]) {
+test('a player who only waits learns of the silence within 4 s, or within a heartbeat once idle', async () => {
+  const ticking = [50, 200, 500, 1_000].flatMap((tickMs) => [20_000, 20_300, 21_900].map((ms) => [ms, 1_900, { tickMs }]));
+  const slow = [[21_200, 4_000, { tickMs: 3_000 }], [22_000, 4_000, { tickMs: 7_000 }]];
+  for (const [quietMs, most, options] of [[100, 2_000], [1_950, 4_000], [8_000, 4_000], [33_000, 12_000], [33_000, 2_000, { pingMs: 1_000 }], ...ticking, ...slow]) {
     const p = await player(options);
     await p.clock.pass(quietMs);
     p.era++;

@@ -86,9 +86,8 @@ namespace Limpet
         public void Received(in Frame f, int size)
         {
             (quiet, receivedAt) = (0, clock());
-            liveness.Heard();
+            liveness.Heard(size, f.IsKnown && f.Type != FrameType.Pong);
             if (f.Type == FrameType.Pong) Ponged(f.Echo);
-            else if (f.IsKnown) liveness.Traffic(size);
             if (f.Type != FrameType.Welcome) return;
             (Welcomed, welcomedAt, heartbeat) = (true, clock(), Math.Max(f.Heartbeat, 200));
             if (f.FrameRate > 0) frameRate = f.FrameRate;
@@ -120,8 +119,8 @@ namespace Limpet
             bool greeted = liveness != null;
             if (greeted && IsWatched) liveness.Judge(client.AwaitsState ? TlsRecord : 0);
             if (!Welcomed) return age > welcomeBy || (!greeted && loop.Listened > openBy) ? NoAnswer : null;
-            double interval = liveness.IsActive ? Math.Min(PingMs, heartbeat / 2) : heartbeat / 2;
-            bool probes = liveness.WantsPing && IsWatched && !client.InBackground;
+            double interval = liveness.IsBusy ? Math.Min(PingMs, heartbeat / 2) : heartbeat / 2;
+            bool probes = liveness.WantsPing(client.AwaitsReply) && IsWatched && !client.InBackground;
             if (probes || clock() - pingedAt >= interval) Ping();
             if (loop.Passed > 2 * heartbeat) ExpectSignOfLife();
             else quiet += loop.Running;

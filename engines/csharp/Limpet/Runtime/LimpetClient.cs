@@ -108,6 +108,9 @@ namespace Limpet
         /// <summary>Whether a message of any size may be on its way.</summary>
         internal bool AwaitsState => Memberships.Exists(m => m.AwaitsState) || Watches.Exists(w => w.AwaitsPage);
 
+        /// <summary>Whether a state, an ack or a response is outstanding.</summary>
+        internal bool AwaitsReply => AwaitsState || calls.Count > 0 || Memberships.Exists(m => m.Inputs.Waits);
+
         internal long InputLimit { get; private set; } = 16_371;
 
         /// <summary>The cause to report when a call times out.</summary>

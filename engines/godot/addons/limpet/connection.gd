@@ -99,11 +99,9 @@ func send(frame: PackedByteArray) -> void:
 func received(frame: Dictionary, size: int) -> void:
 	_quiet = 0
 	received_at = _loop.now()
-	liveness.heard()
+	liveness.heard(size, Frames.is_known(frame.type) and frame.type != Frames.Type.PONG)
 	if frame.type == Frames.Type.PONG:
 		_ponged(frame.echo)
-	elif Frames.is_known(frame.type):
-		liveness.traffic(size)
 	if frame.type == Frames.Type.WELCOME:
 		welcomed = true
 		welcomed_at = _loop.now()
@@ -131,11 +129,11 @@ func check(is_needed: bool, urgent: bool) -> void:
 
 
 ## Pings after a short silence, and doubts after a longer one. It is called in each poll while the connection is needed.
-func watch(awaits_state: bool, in_background: bool) -> void:
+func watch(awaits_state: bool, awaits_reply: bool, in_background: bool) -> void:
 	if not _answers_promptly():
 		return
 	liveness.judge(_TLS_RECORD if awaits_state else 0)
-	if welcomed and not in_background and liveness.wants_ping():
+	if welcomed and not in_background and liveness.wants_ping(awaits_reply):
 		_ping()
 
 
@@ -145,7 +143,7 @@ func tick() -> String:
 	if not welcomed:
 		var has_timed_out := age > _welcome_by or (not liveness and _loop.listened > _open_by)
 		return NO_ANSWER if has_timed_out else ""
-	var interval := minf(_PING_MS, _heartbeat / 2) if liveness.is_active() else _heartbeat / 2
+	var interval := minf(_PING_MS, _heartbeat / 2) if liveness.is_busy() else _heartbeat / 2
 	if _loop.now() - _pinged_at >= interval:
 		_ping()
 	if _loop.passed > 2 * _heartbeat:

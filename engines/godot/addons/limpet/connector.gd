@@ -151,7 +151,8 @@ func _receive(from: _Connection, messages: Array) -> void:
 
 func _poll_connection() -> void:
 	if _is_needed():
-		current.watch(_awaits_state(), in_background)
+		var awaits_state := _awaits_state()
+		current.watch(awaits_state, awaits_state or _awaits_response(), in_background)
 	var why := current.tick()
 	if why:
 		_lose(_lost(why))
@@ -172,6 +173,14 @@ func _awaits_state() -> bool:
 		if page._awaits_page():
 			return true
 	return false
+
+
+## Returns whether an ack, an answer or the response to an HTTP call is outstanding.
+func _awaits_response() -> bool:
+	for membership in _client._memberships:
+		if membership.inputs.waits():
+			return true
+	return not _client._calls.is_empty()
 
 
 func _follow_doubt() -> void:

@@ -7,6 +7,10 @@ const _GameLoop := preload("game_loop.gd")
 const _QUIET_MS := 500.0 # of silence after traffic, until a ping
 const _REPEAT_MS := 1_000.0 # from a pong to the next ping
 const _ACTIVE_MS := 10_000.0 # after the last traffic, until those pings stop
+const _WAITING_MS := 3_200.0 # of silence until a ping, while no message is expected
+const _BURST_MS := 250.0 # messages within this time count as one
+const _STREAM_MS := 1_200.0 # the longest gap in a stream of messages
+const _JITTER_MS := 100.0 # by which the next gap may be longer
 const _MARGIN_MS := 300.0
 const _MIN_PATIENCE_MS := 500.0
 const _UNKNOWN_RTT_MS := 500.0
@@ -27,6 +31,9 @@ var _heard_at: float
 var _ping_at := INF
 var _asked_at := INF # the first ping since _heard_at
 var _checked_at := INF # until a ping from then on is answered or overdue
+var _burst_at: float # when the gateway's last burst of traffic began
+var _gap: float # between its last two bursts
+var _patient_until: float # silence needs no ping until then, unless a reply is awaited
 
 # By the real clock, like the echoes of pings.
 var _active_until := -INF
@@ -38,30 +45,47 @@ var _sampled_at := -INF # until the first, rtt may be that of another path
 func _init(loop: _GameLoop, previous_rtt: float) -> void:
 	_loop = loop
 	_heard_at = loop.listened
+	_burst_at = loop.listened
 	rtt = previous_rtt
 
 
-## Returns whether there has been traffic lately.
-func is_active() -> bool:
-	return _loop.now() < _active_until
+## Returns whether traffic arrives so often that no silence calls for a ping.
+func is_busy() -> bool:
+	return maxf(_gap, _loop.listened - _burst_at) < _QUIET_MS
 
 
-func wants_ping() -> bool:
-	return not doubted and _asked_at == INF and _loop.listened >= _ping_at
+## [param awaits_reply] is whether a state, an ack or a response is outstanding.
+func wants_ping(awaits_reply: bool) -> bool:
+	var due := _ping_at if awaits_reply else maxf(_ping_at, _patient_until)
+	return not doubted and _asked_at == INF and _loop.listened >= due
 
 
-## Records a message from the gateway, which ends any doubt.
-func heard() -> void:
+## Records a message from the gateway, which ends any doubt. [param is_traffic] is false for a heartbeat.
+func heard(size: int, is_traffic: bool) -> void:
 	doubted = false
 	_heard_at = _loop.listened
 	_asked_at = INF
-	_ping_at = _heard_at + _REPEAT_MS if is_active() else INF
+	_ping_at = _heard_at + _REPEAT_MS if _loop.now() < _active_until else INF
+	if is_traffic:
+		traffic(size)
+		_expect_next(_heard_at)
+	elif _heard_at >= _patient_until:
+		_patient_until = _heard_at + _WAITING_MS
+
+
+## Expects the next message of a stream after the same gap as the last.
+func _expect_next(now: float) -> void:
+	if now - _burst_at >= _BURST_MS:
+		_gap = now - _burst_at
+		_burst_at = now
+	_patient_until = now + (_gap + _JITTER_MS if _gap <= _STREAM_MS else _WAITING_MS)
 
 
 ## Records a message in either direction that is not a heartbeat.
 func traffic(size: int) -> void:
 	_active_until = _loop.now() + _ACTIVE_MS
 	_ping_at = minf(_ping_at, _loop.listened + _QUIET_MS)
+	_patient_until = minf(_patient_until, _loop.listened + _QUIET_MS)
 	if size > _LARGE:
 		_large_size = size
 		_large_at = _loop.now()

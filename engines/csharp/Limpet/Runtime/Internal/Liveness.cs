@@ -12,6 +12,10 @@ namespace Limpet.Internal
         const double QuietMs = 500; // of silence after traffic, until a ping
         const double RepeatMs = 1_000; // from a pong to the next ping
         const double ActiveMs = 10_000; // after the last traffic, until those pings stop
+        const double WaitingMs = 3_200; // of silence until a ping, while no message is expected
+        const double BurstMs = 250; // messages within this time count as one
+        const double StreamMs = 1_200; // the longest gap in a stream of messages
+        const double JitterMs = 100; // by which the next gap may be longer
         const double MarginMs = 300, MinPatienceMs = 500, UnknownRttMs = 500;
         const int Large = 8 << 10; // a smaller message passes in the time that any answer is given
         const double SlowestRate = 8; // bytes per millisecond
@@ -26,29 +30,47 @@ namespace Limpet.Internal
         double heardAt, pingAt = Never;
         double askedAt = Never; // the first ping since heardAt
         double checkedAt = Never; // until a ping from then on is answered or overdue
+        double burstAt, gap; // when the gateway's last burst of traffic began, and how long after the one before
+        double patientUntil; // silence needs no ping until then, unless a reply is awaited
 
         // By GameLoop.Clock, like the echoes of pings.
         double activeUntil = double.NegativeInfinity, largeAt, checkSentAt;
         double? sampledAt; // until the first, Rtt may be that of another path
 
         /// <param name="rtt">That of the previous connection.</param>
-        public Liveness(GameLoop loop, double? rtt) => (this.loop, Rtt, heardAt) = (loop, rtt, loop.Listened);
+        public Liveness(GameLoop loop, double? rtt) => (this.loop, Rtt, heardAt, burstAt) = (loop, rtt, loop.Listened, loop.Listened);
 
         public bool Doubted { get; private set; }
 
         /// <summary>The round-trip time without outliers.</summary>
         public double? Rtt { get; private set; }
 
-        /// <summary>Whether there has been traffic lately.</summary>
-        public bool IsActive => loop.Clock() < activeUntil;
+        /// <summary>Whether traffic arrives so often that no silence calls for a ping.</summary>
+        public bool IsBusy => Math.Max(gap, loop.Listened - burstAt) < QuietMs;
 
-        public bool WantsPing => !Doubted && askedAt == Never && loop.Listened >= pingAt;
+        /// <param name="awaitsReply">Whether a state, an ack or a response is outstanding.</param>
+        public bool WantsPing(bool awaitsReply) =>
+            !Doubted && askedAt == Never && loop.Listened >= pingAt && (awaitsReply || loop.Listened >= patientUntil);
 
         /// <summary>Records a message from the gateway, which ends any doubt.</summary>
-        public void Heard()
+        /// <param name="isTraffic">False for a heartbeat.</param>
+        public void Heard(int size, bool isTraffic)
         {
             (heardAt, askedAt, Doubted) = (loop.Listened, Never, false);
-            pingAt = IsActive ? heardAt + RepeatMs : Never;
+            pingAt = loop.Clock() < activeUntil ? heardAt + RepeatMs : Never;
+            if (isTraffic)
+            {
+                Traffic(size);
+                ExpectNext(heardAt);
+            }
+            else if (heardAt >= patientUntil) patientUntil = heardAt + WaitingMs;
+        }
+
+        /// <summary>Expects the next message of a stream after the same gap as the last.</summary>
+        void ExpectNext(double now)
+        {
+            if (now - burstAt >= BurstMs) (gap, burstAt) = (now - burstAt, now);
+            patientUntil = now + (gap <= StreamMs ? gap + JitterMs : WaitingMs);
         }
 
         /// <summary>Records a message in either direction that is not a heartbeat.</summary>
@@ -56,6 +78,7 @@ namespace Limpet.Internal
         {
             activeUntil = loop.Clock() + ActiveMs;
             pingAt = Math.Min(pingAt, loop.Listened + QuietMs);
+            patientUntil = Math.Min(patientUntil, loop.Listened + QuietMs);
             if (size > Large) (largeSize, largeAt) = (size, loop.Clock());
         }
 
