@@ -169,6 +169,27 @@ func TestFuzzComparesCrashes(t *testing.T) {
 	}
 }
 
+// clerkOfIDs keeps the ID of the last request, which follows its room's epoch.
+type clerkOfIDs struct {
+	rooms.Base
+	state struct{ Last rooms.ResponseID }
+}
+
+func (u *clerkOfIDs) State() any { return &u.state }
+
+func (u *clerkOfIDs) punch(r rooms.Room, _ rooms.Member, _ Punch) (any, error) {
+	u.state.Last = rooms.Defer(r)
+	return nil, rooms.Respond(r, u.state.Last, nil, nil)
+}
+
+func TestFuzzComparesNoIDsAfterAReload(t *testing.T) {
+	g := roomtest.Game{Join: []string{"clerk"}, Kinds: []rooms.Kind{{
+		Name: "clerk", PerUser: true, New: func() rooms.Handler { return new(clerkOfIDs) }, Routes: []rooms.Route{rooms.OnRequest((*clerkOfIDs).punch)},
+	}}}
+	const script = "ann join clerk\nfailover clerk\nann leave clerk\nwait 1h\nann join clerk\nann request clerk {\"type\":\"Punch\"}"
+	wantFinding(t, fuzzAfter(t, script, g), "")
+}
+
 // A room holds back what it tells a player until that is durable.
 func TestFuzzSeesRefusalsThatAreHeldBack(t *testing.T) {
 	for _, d := range []rooms.Durability{everySecond, rooms.Journal()} {

@@ -180,7 +180,7 @@ func (r *run) step(s step) {
 	r.noteStep()
 	r.notePaths()
 	r.noteEndings()
-	if r.trial.rt != nil && !r.awaitsOutage() {
+	if r.trial.rt != nil && !r.awaitsOutage() && !r.trial.wasReloaded() {
 		r.look(s)
 	}
 }
