@@ -114,9 +114,6 @@ func (m *failoverRun) figure(rooms int) string {
 // start starts a cluster and fills its rooms. If a host is to fail, all rooms are on the first one.
 func (m *failoverRun) start(ctx context.Context, rooms int) (err error) {
 	cfg := cluster.Config{Hosts: 3, Gateways: 2}
-	if m.fault != "gateway" { // only to shorten the preparation: reconnecting clients must meet the default limits
-		cfg.Edge = []string{"--accepts", "10000", "--admits", "10000"}
-	}
 	kinds := "e2e"
 	if m.kind == "state" {
 		kinds = ""

@@ -27,16 +27,21 @@ func (p *pacer) reserve(now time.Time) time.Duration {
 
 // AcceptPacer limits the rate at which connections are accepted. It is safe for concurrent use.
 type AcceptPacer struct {
-	interval time.Duration // between connections at the full rate; static
-	arrived  chan struct{} // capacity 1: wakes Adapt
+	interval    time.Duration // between connections at the full rate; static
+	maxSlowdown float64       // largest factor on interval; static
+	arrived     chan struct{} // capacity 1: wakes Adapt
 
 	mu    sync.Mutex
 	pacer pacer // guarded by mu
 }
 
-// NewAcceptPacer returns a pacer that allows one connection per interval.
-func NewAcceptPacer(interval time.Duration) *AcceptPacer {
-	return &AcceptPacer{interval: interval, arrived: make(chan struct{}, 1), pacer: pacer{every: interval, slack: 100 * time.Millisecond}}
+// NewAcceptPacer returns a pacer that allows rate connections per second, of which each counts cost times.
+func NewAcceptPacer(rate, cost int) *AcceptPacer {
+	interval := time.Duration(cost) * time.Second / time.Duration(rate)
+	return &AcceptPacer{
+		interval: interval, maxSlowdown: max(2, float64(rate)/laggingRate),
+		arrived: make(chan struct{}, 1), pacer: pacer{every: interval, slack: 100 * time.Millisecond},
+	}
 }
 
 // Reserve returns how long to wait before accepting the next connection.
@@ -77,9 +82,11 @@ const (
 	adaptInterval  = 100 * time.Millisecond // between rate changes, and between lag samples while idle
 	emptyInterval  = 5 * time.Second        // between lag samples without any connection
 	maxLag         = 20 * time.Millisecond  // above this the rate goes down
-	maxSlowdown    = 2                      // largest factor on the interval
-	slowdownStep   = 1.5                    // applied to that factor while the process lags
+	slowdownStep   = 2                      // applied to the factor on the interval while the process lags
 	speedupStep    = 0.9                    // applied otherwise
+	// Lag lowers the rate to laggingRate, or to half if that is less. Newcomers must get in even if something else keeps the
+	// machine busy.
+	laggingRate = 750
 )
 
 // Adapt measures the scheduling lag of the process until ctx is done. While the lag is high enough for players to
@@ -113,7 +120,7 @@ func (a *AcceptPacer) Adapt(ctx context.Context, timers *timer.Clock, connection
 		if worst = max(worst, lag); due.Sub(adapted) < adaptInterval {
 			continue
 		}
-		factor = nextSlowdown(factor, worst)
+		factor = a.nextSlowdown(factor, worst)
 		a.slowDown(factor)
 		onRate(1 / factor)
 		worst, adapted = 0, due
@@ -121,9 +128,9 @@ func (a *AcceptPacer) Adapt(ctx context.Context, timers *timer.Clock, connection
 }
 
 // nextSlowdown returns the factor for the next period, given the worst lag in the last one.
-func nextSlowdown(factor float64, worst time.Duration) float64 {
+func (a *AcceptPacer) nextSlowdown(factor float64, worst time.Duration) float64 {
 	if worst > maxLag {
-		return min(maxSlowdown, factor*slowdownStep)
+		return min(a.maxSlowdown, factor*slowdownStep)
 	}
 	return max(1, factor*speedupStep)
 }

@@ -8,7 +8,7 @@ import (
 )
 
 func TestConnectionsAreTakenOneByOne(t *testing.T) {
-	a := NewAcceptPacer(time.Millisecond)
+	a := NewAcceptPacer(1000, 1)
 	now := time.Now()
 	var wait time.Duration
 	for range 1100 {
@@ -20,36 +20,31 @@ func TestConnectionsAreTakenOneByOne(t *testing.T) {
 }
 
 func TestPaceFollowsLateness(t *testing.T) {
-	a := NewAcceptPacer(time.Millisecond)
-	now := time.Now()
-	taken := func() (n int) { // in a second
-		for end := now.Add(time.Second); now.Before(end); n++ {
-			now = now.Add(a.Reserve(now))
+	for _, c := range []struct{ rate, cost, full, lagging int }{{1000, 1, 1000, 500}, {10_000, 1, 10_000, 750}, {10_000, 3, 3333, 250}} {
+		a, now, factor := NewAcceptPacer(c.rate, c.cost), time.Now(), 1.0
+		check := func(lag time.Duration, periods, want int) {
+			for range periods {
+				factor = a.nextSlowdown(factor, lag)
+			}
+			a.slowDown(factor)
+			n := 0
+			for end := now.Add(time.Second); now.Before(end); n++ {
+				now = now.Add(a.Reserve(now))
+			}
+			if n < want*98/100 || n > want*112/100 { // with the burst
+				t.Errorf("%+v: %d connections a second with a lag of %v, want %d", c, n, lag, want)
+			}
 		}
-		return n
-	}
-	full := taken()
-	factor := 1.0
-	for range 20 {
-		factor = nextSlowdown(factor, maxLag+1)
-	}
-	a.slowDown(factor)
-	if n := taken(); factor != maxSlowdown || n < full/3 || n > full*2/3 {
-		t.Errorf("%d connections a second at %v times the time between them, %d without", n, factor, full)
-	}
-	for range 20 {
-		factor = nextSlowdown(factor, maxLag)
-	}
-	a.slowDown(factor)
-	if n := taken(); factor != 1 || n < full*8/10 {
-		t.Errorf("%d connections a second after a rest, %d before", n, full)
+		check(0, 0, c.full)
+		check(maxLag+1, 4, c.lagging)
+		check(maxLag, 30, c.full)
 	}
 }
 
 // Each sample is a wake-up, so lag is sampled often only while connections arrive.
 func TestLatenessIsMeasured(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := NewAcceptPacer(10 * time.Millisecond)
+		a := NewAcceptPacer(100, 1)
 		var count, connections atomic.Int32
 		go a.Adapt(t.Context(), nil, func() int { return int(connections.Load()) }, func(float64) { count.Add(1) }, func(rate float64) {
 			if rate != 1 {

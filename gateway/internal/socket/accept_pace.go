@@ -12,11 +12,10 @@ import (
 const tlsCost = 3
 
 func newAcceptPacer(cfg *Config) *ratelimit.AcceptPacer {
-	interval := time.Second / time.Duration(cfg.Limits.Accepts)
 	if cfg.TLS != nil {
-		interval *= tlsCost
+		return ratelimit.NewAcceptPacer(cfg.Limits.Accepts, tlsCost)
 	}
-	return ratelimit.NewAcceptPacer(interval)
+	return ratelimit.NewAcceptPacer(cfg.Limits.Accepts, 1)
 }
 
 // pacedListener limits the accept rate; excess connections wait in the kernel's queue, where they cost almost nothing.

@@ -89,7 +89,7 @@ func unknownFrames(t *testing.T, x *target) {
 
 func slowHeaders(t *testing.T, x *target) {
 	// So many wait in the kernel's queue first, since the gateway takes them at
-	// half of its 1,500 a second where the machine is busy.
+	// 750 a second where the machine is busy.
 	const n, queued = 1000, 1500 * time.Millisecond
 	var all []*attacker
 	var began []time.Time
