@@ -124,7 +124,7 @@ var only = map[string][]string{
 		"rooms/internal/migration", "directory", "wire", "internal/ops/api", "internal/cluster/history", "internal/sys/...", otherModules,
 	},
 	"rooms/matchmaking": {"rooms", "internal/matching"},
-	"rooms/leaderboard": {"rooms"},
+	"rooms/leaderboard": {"rooms", "rooms/internal/route"},
 	"internal/matching": {},
 	"rooms/roomtest": {
 		"rooms", "rooms/internal/actor", "rooms/internal/admit", "rooms/internal/mail", "rooms/internal/route", "rooms/internal/task", "rooms/internal/backlog",

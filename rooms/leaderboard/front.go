@@ -6,24 +6,24 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/route"
 )
 
 const (
 	maxMembers       = 2000 // so that they fit in a checkpoint, beside the pending queries
 	maxPending       = 2048 // entries that the pending queries ask for, plus one for each
 	maxMemberQueries = 4
-	maxRound         = 200 // weight of the queries that share a round
-	// maxProbeBytes limits the probes in flight, so that the outbox has room for the backend's commands.
-	maxProbeBytes = 96 << 10
+	maxReading       = 200 // weight of the queries that share a reading
 
 	refreshInterval = 500 * time.Millisecond // at least, between two reads of the top
-	retryInterval   = 5 * time.Second        // after one has failed
+	retryInterval   = 5 * time.Second        // after one has failed; also the time that a reading may take
 )
 
 // Names of timers.
 const (
 	refreshTimer = "refresh"
 	seasonTimer  = "season"
+	retryTimer   = "retry"
 )
 
 // Top is the shared state of the main room: the first entries of the current season. It
@@ -33,23 +33,22 @@ type Top struct {
 	Entries []Entry
 }
 
-// front is the handler of the main room. A message costs far more than a probe in it, so the queries
-// that are waiting share a round, with one message for each shard.
+// front is the handler of the main room. It saves the queries that wait, and answers the oldest of them in one reading, of which
+// nothing is stored. A reading that has not ended within retryInterval starts again.
 type front struct {
 	rooms.Base
 	board *Board
 	state struct {
-		Top        Top
-		Size       int       // Board.topSize at the last refresh
-		Stale      bool      // the top has changed since that began
-		Refreshing bool      // one of Jobs is a refresh
-		NotBefore  time.Time // of the next refresh
-
-		Jobs       []*job // oldest first
-		InRound    int    // the first so many jobs are in the current round
-		Next       int    // the next shard to ask in it
-		ProbeBytes int    // estimated size of its messages in flight
+		Top       Top
+		Size      int       // Board.topSize at the last refresh
+		Stale     bool      // the top has changed since that began
+		NotBefore time.Time // of the next refresh
+		Jobs      []*job    // oldest first
 	}
+	reading struct {
+		began int64 // Unix milliseconds
+		jobs  int   // the first so many are in it
+	} `cbor:"-"`
 }
 
 // job is a query in progress.
@@ -57,8 +56,9 @@ type job struct {
 	Response rooms.ResponseID // "" for a refresh of the top
 	Member   rooms.MemberID   // who has asked, or 0
 	Search   search
-	Err      string // why it has failed
 }
+
+func (j *job) isRefresh() bool { return j.Response == "" }
 
 // topChanged is a shard's message to the main room; see probes.Watch.
 type topChanged struct{}
@@ -81,6 +81,7 @@ func (f *front) Start(r rooms.Room, why rooms.Start) {
 	} else {
 		f.followConfig(r)
 	}
+	f.read(r)
 }
 
 func (f *front) join(r rooms.Room, _ rooms.Member, _ []byte) error {
@@ -139,7 +140,7 @@ var (
 // size counts toward maxPending.
 func (s *search) size() int { return 1 + len(s.Query.Users) + s.Query.Above + s.Query.Below }
 
-// weight counts toward maxRound. It bounds the search's share of a message and of its reply.
+// weight counts toward maxReading. It bounds the search's share of a message and of its reply.
 func (s *search) weight() int {
 	n := s.size()
 	for _, user := range s.Query.Users {
@@ -149,98 +150,54 @@ func (s *search) weight() int {
 }
 
 func (f *front) start(r rooms.Room, j *job) {
-	f.state.Jobs = append(f.state.Jobs, j)
-	f.proceed(r)
-}
-
-// proceed sends the messages that fit. When a round has all its answers, it starts the next one.
-func (f *front) proceed(r rooms.Room) {
-	for s := &f.state; len(s.Jobs) > 0; f.endRound(r) {
-		if s.InRound == 0 {
-			for weight := 0; s.InRound < len(s.Jobs); s.InRound++ {
-				if weight += s.Jobs[s.InRound].Search.weight(); weight > maxRound && s.InRound > 0 {
-					break
-				}
-			}
-		}
-		for ; s.Next < len(f.board.shards) && s.ProbeBytes < maxProbeBytes; s.Next++ {
-			f.send(r, s.Next)
-		}
-		if s.ProbeBytes > 0 {
-			return
-		}
+	if f.state.Jobs = append(f.state.Jobs, j); f.reading.jobs == 0 {
+		f.read(r)
 	}
 }
 
-// send sends a shard the round's probes for it, if there are any.
-func (f *front) send(r rooms.Room, shard int) {
-	msg := probes{Shard: shard, Size: 64}
-	for i, j := range f.state.Jobs[:f.state.InRound] {
-		if p, asks := j.Search.probe(f.board, shard); asks && j.Err == "" {
-			p.Job, msg.Watch = i, msg.Watch || j.Response == ""
-			msg.All, msg.Size = append(msg.All, p), msg.Size+32+40*len(p.Count)
-			for _, user := range p.Find {
-				msg.Size += len(user) + 3
-			}
+// read starts a reading for the oldest jobs, if there are any. It takes the place of the current one.
+func (f *front) read(r rooms.Room) {
+	next := reading{board: f.board, began: r.Now().UnixMilli()}
+	weight := 0
+	for _, j := range f.state.Jobs {
+		if weight += j.Search.weight(); weight > maxReading && len(next.searches) > 0 {
+			break
 		}
+		next.responses, next.searches = append(next.responses, j.Response), append(next.searches, j.Search.anew())
+		next.refreshes = next.refreshes || j.isRefresh()
 	}
-	if len(msg.All) == 0 {
-		return
-	}
-	if err := rooms.Send(r, f.board.shards[shard], msg); err != nil {
-		f.take(r, msg, nil, err)
-		return
-	}
-	f.state.ProbeBytes += msg.Size
-}
-
-func (f *front) probed(r rooms.Room, _ string, sent probes, answers []answer, err error) {
-	f.state.ProbeBytes -= sent.Size
-	f.take(r, sent, answers, err)
-	f.proceed(r)
-}
-
-// take passes the outcome of a message to its jobs.
-func (f *front) take(r rooms.Room, sent probes, answers []answer, err error) {
-	switch {
-	case errors.Is(err, rooms.ErrOutboxFull):
-		err = errBusy
-	case err != nil:
-		r.Log().Error("shard of the leaderboard cannot be read", "shard", sent.Shard, "err", err)
-		err = errUnavailable
-	case len(answers) != len(sent.All): // the reply was emptied
-		err = errTooLarge
-	}
-	for i, p := range sent.All {
-		j, err := f.state.Jobs[p.Job], err
-		if err == nil {
-			err = j.Search.take(sent.Shard, answers[i])
-		}
-		if err != nil {
-			j.Err = err.Error()
-		}
+	if f.reading.began, f.reading.jobs = next.began, len(next.searches); f.reading.jobs > 0 {
+		r.SetTimer(retryTimer, retryInterval)
+		r.(route.Reader).StartReading(next.run)
 	}
 }
 
-// endRound delivers the outcomes of the round's jobs, and keeps those that need another round.
-func (f *front) endRound(r rooms.Room) {
+// searched ends a job. A lookup may be repeated, and may come from a reading that has been replaced.
+func (f *front) searched(r rooms.Room, _ string, in searched) (any, error) {
 	s := &f.state
-	var again []*job
-	for _, j := range s.Jobs[:s.InRound] {
-		switch {
-		case j.Err != "":
-			f.deliver(r, j, Result{}, rooms.Refuse(j.Err))
-		case j.Search.advance():
-			f.deliver(r, j, j.Search.result(f.board), nil)
-		default:
-			again = append(again, j)
-		}
+	i := slices.IndexFunc(s.Jobs[:f.reading.jobs], func(j *job) bool { return j.Response == in.Response })
+	if in.Began != f.reading.began || i < 0 {
+		return nil, nil
 	}
-	s.Jobs, s.InRound, s.Next = append(again, s.Jobs[s.InRound:]...), 0, 0
+	var err error
+	if in.Failure != "" {
+		r.Log().Error("shard of the leaderboard cannot be read", "err", in.Failure)
+		err = errUnavailable
+	} else if in.Refusal != "" {
+		err = rooms.Refuse(in.Refusal)
+	}
+	j := s.Jobs[i]
+	s.Jobs = slices.Delete(s.Jobs, i, i+1)
+	f.deliver(r, j, in.Result, err)
+	if f.reading.jobs--; f.reading.jobs == 0 {
+		r.StopTimer(retryTimer)
+		f.read(r)
+	}
+	return nil, nil
 }
 
 func (f *front) deliver(r rooms.Room, j *job, result Result, err error) {
-	if j.Response == "" {
+	if j.isRefresh() {
 		f.refreshed(r, result, err)
 	} else if rooms.Respond(r, j.Response, result, err) != nil {
 		_ = rooms.Respond(r, j.Response, nil, errTooLarge) // fails only if the member has left
@@ -253,14 +210,25 @@ func (f *front) changed(r rooms.Room, _ string, _ topChanged) (any, error) {
 	return nil, nil
 }
 
+func (f *front) refreshes() bool { return slices.ContainsFunc(f.state.Jobs, (*job).isRefresh) }
+
 func (f *front) schedule(r rooms.Room) {
-	if s := &f.state; s.Stale && !s.Refreshing {
+	if s := &f.state; s.Stale && !f.refreshes() {
 		r.SetTimer(refreshTimer, max(0, s.NotBefore.Sub(r.Now())))
 	}
 }
 
-// Timer starts a refresh of the top. That of an ended season is cleared at once.
-func (f *front) Timer(r rooms.Room, _ string) {
+func (f *front) Timer(r rooms.Room, name string) {
+	if name != retryTimer {
+		f.refresh(r)
+	} else if len(f.state.Jobs) > 0 {
+		r.Log().Warn("queries of the leaderboard wait for a shard", "queries", len(f.state.Jobs))
+		f.read(r)
+	}
+}
+
+// refresh starts to read the top. That of an ended season is cleared at once.
+func (f *front) refresh(r rooms.Room) {
 	s, season := &f.state, f.board.Season(r.Now())
 	if s.Top.Season.Number != season.Number {
 		s.Top = Top{Season: season}
@@ -268,16 +236,16 @@ func (f *front) Timer(r rooms.Room, _ string) {
 	if !season.Ends.IsZero() {
 		r.SetTimer(seasonTimer, season.Ends.Sub(r.Now()))
 	}
-	if s.Stale = s.Refreshing; s.Refreshing {
+	if s.Stale = f.refreshes(); s.Stale {
 		return
 	}
-	s.Refreshing, s.Size, s.NotBefore = true, f.board.topSize(), r.Now().Add(refreshInterval)
+	s.Size, s.NotBefore = f.board.topSize(), r.Now().Add(refreshInterval)
 	f.start(r, &job{Search: f.board.plan(Query{Season: season.Number, Top: f.board.config.Top})})
 }
 
 func (f *front) refreshed(r rooms.Room, result Result, err error) {
 	s := &f.state
-	if s.Refreshing = false; err != nil {
+	if err != nil {
 		r.Log().Warn("top of the leaderboard was not read: retrying", "err", err)
 		s.Stale, s.NotBefore = true, r.Now().Add(retryInterval)
 	} else if result.Season.Number == s.Top.Season.Number {

@@ -11,8 +11,7 @@
 // [Top] with pages, answers a [Query] by asking the shards, and forwards the
 // backend's commands. Players cannot write.
 //
-// The package uses only the public API of package rooms. See
-// docs/guides/leaderboards.md.
+// See docs/guides/leaderboards.md.
 package leaderboard
 
 import (
@@ -26,6 +25,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/route"
 )
 
 // Config describes a board. A zero field selects the default.
@@ -156,9 +156,10 @@ func (b *Board) Kinds() []rooms.Kind {
 		MaxSpectators: 100_000,
 		Grace:         5 * time.Second,
 		EmptyAfter:    idleFor,
+		Obsolete:      obsoleteInFront(),
 		Routes: []rooms.Route{
 			b.joinRoute(), rooms.OnRequest((*front).request), rooms.OnMessage((*front).query),
-			rooms.OnMessage((*front).changed), rooms.OnReply((*front).probed),
+			rooms.OnMessage((*front).changed), rooms.OnMessage((*front).searched), rooms.OnReply((*front).dropAnswers),
 			rooms.OnCommand(forward[Score]), rooms.OnCommand(forward[Rename]),
 			rooms.OnCommand(forward[Remove]), rooms.OnCommand(forward[Readmit]),
 			rooms.OnCommand((*front).deleteUser),
@@ -168,14 +169,17 @@ func (b *Board) Kinds() []rooms.Kind {
 		Names:      numbers,
 		New:        func() rooms.Handler { return &shard{board: b} },
 		EmptyAfter: idleFor,
+		Obsolete:   obsoleteInShard(),
 		Routes: []rooms.Route{
 			rooms.OnJoin((*shard).join), rooms.OnMessage((*shard).score), rooms.OnMessage((*shard).rename),
 			rooms.OnMessage((*shard).remove), rooms.OnMessage((*shard).readmit),
-			rooms.OnMessage((*shard).probe), rooms.OnReply((*shard).reported),
-			rooms.OnCommand((*shard).deleteUser), rooms.OnCommand((*shard).exportUser),
+			readOnly(rooms.OnMessage((*shard).probe)), rooms.OnReply((*shard).reported),
+			rooms.OnCommand((*shard).deleteUser), readOnly(rooms.OnCommand((*shard).exportUser)),
 		},
 	}}
 }
+
+func readOnly(r rooms.Route) rooms.Route { return rooms.Route(route.Route(r).ReadOnly()) }
 
 // joinRoute returns the main room's route for joins.
 func (b *Board) joinRoute() rooms.Route {

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/route"
 )
 
 // Query asks for entries. Pages send it to the main room as a request, rooms as a message,
@@ -65,29 +65,62 @@ func (b *Board) Read(ctx context.Context, lookup func(ctx context.Context, to st
 	if err != nil {
 		return Result{}, err
 	}
-	for done := false; !done; done = s.advance() {
-		var wg sync.WaitGroup
-		answers, errs := make([][]answer, len(b.shards)), make([]error, len(b.shards))
-		for i, to := range b.shards {
-			if p, asks := s.probe(b, i); asks {
-				wg.Go(func() {
-					if errs[i] = lookup(ctx, to, probes{All: []probe{p}}, &answers[i]); errs[i] == nil && len(answers[i]) != 1 {
-						errs[i] = errTooLarge // the reply was emptied
-					}
-				})
-			}
-		}
-		wg.Wait()
-		for i, a := range answers {
-			if len(a) == 1 && errs[i] == nil {
-				errs[i] = s.take(i, a[0])
-			}
-		}
-		if err := cmp.Or(errs...); err != nil {
-			return Result{}, err
-		}
+	outcome := b.search(ctx, route.Concurrently(lookup), []search{s}, false)[0]
+	return outcome.result, outcome.err
+}
+
+// outcome is the end of a search.
+type outcome struct {
+	result Result
+	err    error
+}
+
+// search returns an outcome for each of all. They share their rounds, because a lookup costs far more than a probe in it. For
+// watch, see probes.Watch.
+func (b *Board) search(ctx context.Context, lookUp route.LookUpAll, all []search, watch bool) []outcome {
+	outcomes, running := make([]outcome, len(all)), make([]int, len(all))
+	for i := range running {
+		running[i] = i
 	}
-	return s.result(b), nil
+	for len(running) > 0 {
+		var lookups []route.Lookup
+		var asked []probes
+		for shard, to := range b.shards {
+			msg := probes{Watch: watch, Shard: shard}
+			for _, i := range running {
+				if p, asks := all[i].probe(b, shard); asks {
+					p.Job = i
+					msg.All = append(msg.All, p)
+				}
+			}
+			if len(msg.All) > 0 {
+				lookups, asked = append(lookups, route.Lookup{To: to, Msg: msg, Reply: new([]answer)}), append(asked, msg)
+			}
+		}
+		lookUp(ctx, lookups)
+		for n, l := range lookups {
+			msg, answers := asked[n], *l.Reply.(*[]answer)
+			if l.Err == nil && len(answers) != len(msg.All) {
+				l.Err = errTooLarge
+			}
+			for i, p := range msg.All {
+				err := &outcomes[p.Job].err
+				if *err = cmp.Or(*err, l.Err); *err == nil {
+					*err = all[p.Job].take(msg.Shard, answers[i])
+				}
+			}
+		}
+		running = slices.DeleteFunc(running, func(i int) (ended bool) {
+			if outcomes[i].err != nil {
+				return true
+			}
+			if ended = all[i].advance(); ended {
+				outcomes[i].result = all[i].result(b)
+			}
+			return ended
+		})
+	}
+	return outcomes
 }
 
 // key is an entry's place in the order of a season, ascending. Its parts are the score, negated
@@ -113,9 +146,8 @@ type probes struct {
 	// Watch asks for a topChanged at the next change among the shard's first entries.
 	Watch bool `json:"w,omitempty"`
 
-	// The main room reads these when it gets the reply.
-	Shard int `json:"to,omitempty"`
-	Size  int `json:"n,omitempty"`
+	Shard int `json:"to,omitempty"` // for the sender
+	Size  int `json:"n,omitempty"`  // only 0.13.0 sets it, and a shard must accept it
 }
 
 // probe is what one query asks a shard.
@@ -141,7 +173,7 @@ type answer struct {
 }
 
 // search answers a query in rounds of probes. The first finds the users in their shards, and the next
-// counts the entries before them in all shards. It is saved in the main room's state.
+// counts the entries before them in all shards. The main room saves it as it begins.
 type search struct {
 	Query    Query
 	Counting bool
@@ -201,6 +233,11 @@ func (b *Board) plan(q Query) search {
 	q.Users, q.Below, q.Request = slices.Compact(slices.Sorted(slices.Values(q.Users))), q.Below+q.Top, ""
 	// Neighbors are spread evenly over the shards, so this depth nearly always suffices.
 	return search{Query: q, Counting: len(q.Users) == 0, Depth: 4 + 4*max(q.Above, q.Below)/len(b.shards)}
+}
+
+// anew returns s without its progress.
+func (s *search) anew() search {
+	return search{Query: s.Query, Counting: len(s.Query.Users) == 0, Depth: s.Depth}
 }
 
 // probe returns what the current round asks a shard, if anything.
@@ -277,8 +314,8 @@ func (s *side) complete(direction, want int) bool {
 func (s *search) advance() (done bool) {
 	r := &s.Round
 	switch s.Query.Season = r.Season; {
-	case r.Mixed: // a season has ended meanwhile, so start again
-		s.Found, s.Counting = nil, len(s.Query.Users) == 0
+	case r.Mixed: // a season has ended meanwhile
+		*s = s.anew()
 	case !s.Counting:
 		s.Counting = true
 	case !r.Above.complete(up, s.Query.Above) || !r.Below.complete(down, s.Query.Below):

@@ -3,6 +3,7 @@ package leaderboard
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
@@ -16,13 +17,15 @@ type shard struct {
 	rooms.Base
 	board *Board
 	state struct {
-		Layout   string // with which the first score was stored
-		Scores   scores
-		Deleted  []uint64 // fingerprints of deleted users, sorted
-		Reported bool     // a topChanged was sent since the last probes.Watch
+		Layout  string // with which the first score was stored
+		Scores  scores
+		Deleted []uint64 // fingerprints of deleted users, sorted
 	}
 	number int
 	index  index
+	// hasReported is set if a topChanged was sent since the last probes.Watch. Losing it costs one more of those, and saving
+	// it would make a probe a write.
+	hasReported bool `cbor:"-"`
 }
 
 func (s *shard) State() any { return &s.state }
@@ -39,7 +42,7 @@ func (s *shard) Start(r rooms.Room, why rooms.Start) {
 		panic("the columns of the leaderboard's scores do not have matching lengths")
 	}
 	s.index = newIndex(&s.state.Scores, s.number, s.board.sign())
-	// Another build may order the scores differently, and an operator may have replaced them, together with Reported.
+	// Another build may order the scores differently, and an operator may have replaced them.
 	if why.Why == rooms.Moved {
 		s.reported(r, "", topChanged{}, nil, rooms.Send(r, s.board.Room(), topChanged{}))
 	}
@@ -167,21 +170,22 @@ func (s *shard) exportUser(_ rooms.Room, in rooms.UserExport) (all []exported, e
 
 // report tells the main room about a change at a position in the shard's order, if that can be in the top.
 func (s *shard) report(r rooms.Room, position int) {
-	if position < s.board.config.Top && !s.state.Reported {
-		s.state.Reported = rooms.Send(r, s.board.Room(), topChanged{}) == nil // or the next change tries again
+	if position < s.board.config.Top && !s.hasReported {
+		s.hasReported = rooms.Send(r, s.board.Room(), topChanged{}) == nil // or the next change tries again
 	}
 }
 
 func (s *shard) reported(r rooms.Room, _ string, _ topChanged, _ any, err error) {
 	if err != nil {
 		r.Log().Warn("change of the top was not reported", "err", err)
-		s.state.Reported = false
+		s.hasReported = false
 	}
 }
 
+// probe is a read-only route. Its reply is empty if the answers are too large.
 func (s *shard) probe(r rooms.Room, _ string, in probes) ([]answer, error) {
 	if in.Watch {
-		s.state.Reported = false
+		s.hasReported = false
 	}
 	answers := make([]answer, len(in.All))
 	for i, p := range in.All {
@@ -191,7 +195,24 @@ func (s *shard) probe(r rooms.Room, _ string, in probes) ([]answer, error) {
 			answers[i] = s.index.answer(p, season)
 		}
 	}
+	if !fit(answers) {
+		return nil, nil
+	}
 	return answers, nil
+}
+
+// fit reports whether answers fit in a reply. It encodes them only if there are many hits.
+func fit(answers []answer) bool {
+	const maxHitBytes = 6*(maxUserBytes+maxNameBytes) + 128 // JSON escapes a byte with up to six
+	hits := 0
+	for _, a := range answers {
+		hits += len(a.Found) + len(a.Above) + len(a.Below)
+	}
+	if hits*maxHitBytes <= rooms.MaxMessageBytes/2 { // the counts take less than the other half
+		return true
+	}
+	reply, err := json.Marshal(answers)
+	return err == nil && len(reply) <= rooms.MaxMessageBytes
 }
 
 func (s *shard) Measure(_ rooms.Room, set func(string, float64)) {

@@ -7,6 +7,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/admit"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
+	"github.com/limpet-games/limpet/rooms/internal/route"
 	"github.com/limpet-games/limpet/rooms/internal/task"
 	"github.com/limpet-games/limpet/rooms/internal/transfer"
 )
@@ -47,6 +48,22 @@ func (o *outside) Admit(app *admit.Application) {
 		}
 		caller.Finish(w.now, actor.AdmitResult{Application: app, Data: data, Err: err})
 		rt.endEvent()
+	})
+}
+
+// Read runs between events too, after the world's latency. Its lookups keep their order, so that a run can be repeated.
+func (o *outside) Read(read route.Reading) {
+	rt, w, caller := o.rt, o.rt.w, o.actor
+	w.after(w.net.latency, func() {
+		w.t.Helper()
+		if rt.actor != caller || rt.unloaded {
+			return
+		}
+		read(context.Background(), func(ctx context.Context, all []route.Lookup) {
+			for i, l := range all {
+				all[i].Err = admit.LookUp(ctx, w.lookUp, rt.id(), l.To, l.Msg, l.Reply)
+			}
+		})
 	})
 }
 

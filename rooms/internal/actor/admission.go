@@ -7,17 +7,19 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/admit"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
+	"github.com/limpet-games/limpet/rooms/internal/route"
 	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
 )
 
 // This file connects package admit to the Room.
 
-// admissions is the state of a room that has an admit function, or that one looks up.
+// admissions is the state of a room that has an admit function, or takes part in lookups.
 type admissions struct {
 	*admit.Queue
 	offered map[wire.MemberID][]byte // the results for the offer that is being handled
 	lookup  lookupState
+	reading route.Reading // that has yet to begin, or nil
 }
 
 func (r *Room) ownAdmissions() *admissions {
@@ -127,6 +129,10 @@ func (p admissionPart) needs() needs {
 func (p admissionPart) dispatch(o Outside) {
 	for _, app := range p.r.admissions.Applications() {
 		o.Admit(app)
+	}
+	if s := p.r.admissions; s.reading != nil {
+		o.Read(s.reading)
+		s.reading = nil
 	}
 }
 

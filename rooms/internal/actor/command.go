@@ -20,6 +20,8 @@ type Command struct {
 	ID    wire.Instance // random, or derived from the idempotency key; the same in a retry
 	Keyed bool          // it has an idempotency key, so the room keeps a receipt
 	Data  []byte
+	// MayRead lets a read-only route answer it without a journal entry.
+	MayRead bool
 }
 
 // Values of Entry.Count for an EntryCommand.
@@ -64,6 +66,14 @@ func (r *Room) Command(now time.Time, c Command) (Answer, commit.Promise) {
 	if !r.tryAction(action{kind: commandAction, data: c.Data}) {
 		return refused(wire.CodeBusy, cooldownText), commit.Promise{} // so that the backend retries
 	}
+	if r.onlyReads(c) {
+		defer r.beginRead()()
+		kept := r.commit.Current()
+		r.commit.Hurry(kept)
+		answer := r.applyCommand(c, kept)
+		r.endAction()
+		return answer, kept
+	}
 	what := commandOnce
 	if c.Keyed {
 		what = commandKeyed
@@ -73,6 +83,11 @@ func (r *Room) Command(now time.Time, c Command) (Answer, commit.Promise) {
 	answer := r.applyCommand(c, kept)
 	r.endAction()
 	return answer, kept
+}
+
+// onlyReads reports whether c needs no journal entry. A receipt would need one.
+func (r *Room) onlyReads(c Command) bool {
+	return c.MayRead && !c.Keyed && r.commit.Journaling() && r.hasReadOnlyRoute(route.Command, c.Data)
 }
 
 func refused(code wire.Code, text string) Answer { return Answer{Err: wire.Refuse(code, text)} }

@@ -11,6 +11,7 @@ import (
 	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
+	"github.com/limpet-games/limpet/rooms/internal/route"
 	"github.com/limpet-games/limpet/rooms/internal/task"
 	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
@@ -366,6 +367,7 @@ type requests struct {
 }
 
 func (q *requests) Send(*mail.Packet)                   {}
+func (*requests) Read(route.Reading)                    {}
 func (q *requests) FindTarget(r transfer.TargetRequest) { q.targets = append(q.targets, r) }
 func (q *requests) RunTask(a task.Attempt)              { q.tasks = append(q.tasks, a) }
 func (q *requests) RequestSeats(s transfer.SeatRequest) { q.seats = append(q.seats, s) }

@@ -35,6 +35,25 @@ func lookupPoison(l admit.Lookup) Poison { return Poison{Instance: l.ID, N: mess
 // HandleLookup passes a lookup to the handler. The reply may be sent once the
 // entry that Depends returns is stored. After an error, the caller may retry.
 func (r *Room) HandleLookup(now time.Time, l admit.Lookup) (admit.LookupReply, error) {
+	if r.hasReadOnlyRoute(route.Message, l.Data) {
+		return r.handleLookup(now, l, func(l admit.Lookup) admit.LookupReply {
+			defer r.beginRead()()
+			return r.applyLookup(l)
+		})
+	}
+	return r.RecordLookup(now, l)
+}
+
+// RecordLookup is like HandleLookup, but adds a journal entry for a read-only route too.
+func (r *Room) RecordLookup(now time.Time, l admit.Lookup) (admit.LookupReply, error) {
+	return r.handleLookup(now, l, func(l admit.Lookup) admit.LookupReply {
+		// The handler should only read. If it does more, a replay must not diverge.
+		r.record(Entry{Kind: EntryLookup, Instance: l.ID, From: l.From, Data: l.Data})
+		return r.applyLookup(l)
+	})
+}
+
+func (r *Room) handleLookup(now time.Time, l admit.Lookup, call func(admit.Lookup) admit.LookupReply) (admit.LookupReply, error) {
 	switch {
 	case !r.beginEvent(now):
 		return admit.LookupReply{}, wire.Refuse(wire.CodeBusy, "the room has failed")
@@ -49,9 +68,7 @@ func (r *Room) HandleLookup(now time.Time, l admit.Lookup) (admit.LookupReply, e
 	case !r.tryAction(action{kind: messageAction, from: l.From, data: l.Data}):
 		return admit.LookupReply{Code: mail.Failed, Data: []byte(cooldownText)}, nil
 	}
-	// The handler should only read. If it does more, a replay must not diverge.
-	r.record(Entry{Kind: EntryLookup, Instance: l.ID, From: l.From, Data: l.Data})
-	reply := r.applyLookup(l)
+	reply := call(l)
 	r.endAction()
 	if r.failure != nil {
 		return admit.LookupReply{}, wire.Refuse(wire.CodeBusy, "the room has failed")
@@ -82,4 +99,11 @@ func (r *Room) onLookup(l admit.Lookup) (_ []byte, err error) {
 	defer r.guard()
 	defer r.survive(&err)
 	return r.routeMessage(l.From, l.Data)
+}
+
+// StartReading implements route.Reader.
+func (r *Room) StartReading(read route.Reading) {
+	if !r.journal.replaying {
+		r.ownAdmissions().reading = read
+	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms/internal/admit"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
+	"github.com/limpet-games/limpet/rooms/internal/route"
 	"github.com/limpet-games/limpet/rooms/internal/task"
 	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
@@ -18,6 +19,8 @@ type Outside interface {
 	RunTask(task.Attempt)
 	// Admit runs an application. Its result is an AdmitResult.
 	Admit(*admit.Application)
+	// Read runs a reading, whose lookups come from this room. It has no Result.
+	Read(route.Reading)
 	// RequestSeats passes a request to its room's ReserveSeats. Its result is a SeatResult.
 	RequestSeats(transfer.SeatRequest)
 	// FindTarget finds or creates a room. Its result is a TargetResult.

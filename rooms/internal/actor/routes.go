@@ -5,6 +5,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/deadline"
 	"github.com/limpet-games/limpet/rooms/internal/route"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -13,6 +14,20 @@ import (
 
 // handles reports whether the kind has a route of the given role.
 func (r *Room) handles(role route.Role) bool { return route.Has(r.cfg.Kind.Routes, role) }
+
+// hasReadOnlyRoute reports whether data is for such a route; see route.Route.ReadOnly.
+func (r *Room) hasReadOnlyRoute(role route.Role, data []byte) bool {
+	to, ok := route.Typed(r.cfg.Kind.Routes, role, data)
+	return ok && to.IsReadOnly()
+}
+
+// beginRead prepares the call of a read-only route, which is no event. The route sees the present time, which the room itself
+// reaches only with its next event. The room stays loaded as after a message.
+func (r *Room) beginRead() (end func()) {
+	now := r.now
+	r.now, r.readOnly, r.received = deadline.NotBefore(now, r.wall), true, true
+	return func() { r.now, r.readOnly = now, false }
+}
 
 // dispatch passes e to the route for the type that its data names.
 func (r *Room) dispatch(role route.Role, e route.Event) ([]byte, error) {

@@ -11,6 +11,7 @@ import (
 	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
+	"github.com/limpet-games/limpet/rooms/internal/route"
 	"github.com/limpet-games/limpet/rooms/internal/stay"
 	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
@@ -206,6 +207,8 @@ func (s *tourStop) later(to *tourStop, result Result) {
 }
 
 func (s *tourStop) Send(p *mail.Packet) { s.later(s.w.stops[stopOf(p.Destination())], Received{p}) }
+
+func (*tourStop) Read(route.Reading) {}
 
 func (s *tourStop) FindTarget(q transfer.TargetRequest) {
 	s.later(s, TargetResult{Request: q, Room: q.Room})

@@ -157,17 +157,21 @@ func (ls *roomLookups) deliver(ctx context.Context, l admit.Lookup) (admit.Looku
 }
 
 // runLookup is called by the room's loop. It returns the journal entry for which the reply must wait.
-//
-// A lookup only reads, so the entries before it suffice. Its own write is needed only to store what ticks have changed, or to
-// prove that no other host has taken the room over.
 func (r *room) runLookup(now time.Time, c *lookupCommand) (entry uint64, err error) {
 	if r.journal.frozen {
 		return 0, errWaitsForStore
 	}
+	if r.readNeedsWrite() {
+		c.reply, err = r.actor.RecordLookup(now, c.Lookup)
+		return r.actor.Depends(), err
+	}
 	entry = r.actor.Depends()
 	c.reply, err = r.actor.HandleLookup(now, c.Lookup)
-	if r.actor.Ticks() || !r.host.lease.Granted() || !r.holdsClaim() {
-		entry = r.actor.Depends()
-	}
 	return entry, err
+}
+
+// readNeedsWrite reports whether a read must wait for an entry of its own, and not only for those before it. That entry
+// stores what ticks have changed, or proves that no other host has taken the room over.
+func (r *room) readNeedsWrite() bool {
+	return r.actor.Ticks() || !r.host.lease.Granted() || !r.holdsClaim()
 }

@@ -110,7 +110,9 @@ func (r *room) runBackendCommand(now time.Time, o *roomCommand) {
 		o.answer <- commandAnswer{err: e}
 		return
 	}
-	o.told, o.kept = r.actor.Command(now, o.tell)
+	tell := o.tell
+	tell.MayRead = !r.readNeedsWrite()
+	o.told, o.kept = r.actor.Command(now, tell)
 	if r.actor.Failure() != nil {
 		o.answer <- commandAnswer{}
 		return

@@ -8,6 +8,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/admit"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
+	"github.com/limpet-games/limpet/rooms/internal/route"
 	"github.com/limpet-games/limpet/rooms/internal/task"
 	"github.com/limpet-games/limpet/rooms/internal/transfer"
 )
@@ -45,6 +46,16 @@ func (o *outside) Admit(app *admit.Application) {
 		if _, wake := o.box.put(event{kind: evAdmitted, eventData: &eventData{result: a}}, nil); wake {
 			o.box.wake()
 		}
+	})
+}
+
+func (o *outside) Read(read route.Reading) {
+	ctx, from, deliver := o.ctx, o.id, o.host.LookUp
+	o.host.table.running.Go(func() {
+		read(ctx, route.Concurrently(func(ctx context.Context, to string, msg, reply any) error {
+			stack.Grow()
+			return admit.LookUp(ctx, deliver, from, to, msg, reply)
+		}))
 	})
 }
 

@@ -54,6 +54,8 @@ type Route struct {
 	call    func(Event) ([]byte, error)
 	f       any // the function that the game has registered
 	admit   any // for Join: nil, or an admit.Func
+
+	readOnly bool
 }
 
 // New returns a route for values of type In to handlers of type H. call calls f.
@@ -99,6 +101,8 @@ type Any interface {
 		call    func(Event) ([]byte, error)
 		f       any
 		admit   any
+
+		readOnly bool
 	}
 }
 
