@@ -152,8 +152,8 @@ func (o commands) History(_ context.Context, q api.RoomOrder) ([]api.Activation,
 	return o.host.History(wire.RoomID(q.Room)), nil
 }
 
-func (o commands) Rooms(ctx context.Context) ([]api.RoomInfo, error) {
-	return o.host.ListDurable(ctx), nil
+func (o commands) Rooms(ctx context.Context, q api.ListOrder) (api.RoomList, error) {
+	return o.host.ListDurable(ctx, q), nil
 }
 
 func commandOf(q api.CommandOrder) (actor.Command, error) {

@@ -66,11 +66,12 @@ func (s *settings) serveOperations(p *daemon.Wiring, h *engine.Host, store snaps
 			l.RestoreArgs = s.backups.restoreArgs
 		},
 		Report: func(r *api.NodeReport) {
-			r.SetRooms(roomReports(h))
+			r.RoomCount, r.Members = h.Rooms(), h.Load().Members
 			r.Isolated = isolatedReports(isolated.states())
 			r.Broken = brokenReports(h, cluster.ID.Name())
 			r.Backups = s.backupStatus()
 		},
+		ReportRooms: h.Reports,
 		Locate: func(ctx context.Context, room wire.RoomID) api.Whereabouts {
 			w := h.Whereabouts(ctx, room)
 			if at, ok := service.Entry(room); ok {
@@ -97,22 +98,6 @@ func brokenReports(h *engine.Host, host string) (reports []api.BrokenReport) {
 	for _, b := range h.Supervisor.BrokenRooms(api.MaxBrokenRooms) {
 		reports = append(reports, api.BrokenReport{Room: string(b.Room), Host: host, Why: b.Why, Cause: b.Cause,
 			Since: b.Since})
-	}
-	return reports
-}
-
-func roomReports(h *engine.Host) []api.RoomReport {
-	list := h.List()
-	costs := make(map[string]api.Cost, len(list))
-	for r := range h.Costs {
-		costs[r.Room] = r.Cost.Rounded()
-	}
-	reports := make([]api.RoomReport, len(list))
-	for i, r := range list {
-		reports[i] = api.RoomReport{
-			Room: string(r.Room), Host: r.Host.Name(), Epoch: uint64(r.Epoch), Incarnation: uint64(r.Incarnation),
-			Members: r.Members, Max: r.Max, Connected: r.Connected, Labels: r.Labels, Cost: costs[string(r.Room)],
-		}
 	}
 	return reports
 }

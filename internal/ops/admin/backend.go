@@ -25,7 +25,7 @@ var (
 	hostMadeBy          = hostCall(backendCallPrefix+"made_by", api.Host.MadeBy)
 	hostTicketIssued    = hostCall(backendCallPrefix+"ticket_issued", done(api.Host.TicketIssued))
 	hostLastIncarnation = hostCall(backendCallPrefix+"last_incarnation", api.Host.LastIncarnation)
-	hostListRooms       = hostCall(backendCallPrefix+"list", listHere)
+	hostListRooms       = hostCall(backendCallPrefix+"list", api.Host.Rooms)
 )
 
 var errGone = errors.New("the room's host is gone")
@@ -87,34 +87,6 @@ func (b backendHosts) ListRooms(ctx context.Context, o api.ListOrder) []dispatch
 	return dispatch.All(ctx, hosts, func(n *directory.Node) (api.RoomList, error) {
 		return unwrap(hostListRooms.at(ctx, b.s, n, o))
 	})
-}
-
-func wants(o *api.ListOrder, r *api.RoomInfo) bool {
-	if o.Kind != "" && r.Room.Kind() != o.Kind || string(r.Room) <= o.After {
-		return false
-	}
-	for k, v := range o.Labels {
-		if r.Labels[k] != v {
-			return false
-		}
-	}
-	return true
-}
-
-// listHere returns this host's part of a page of rooms.
-func listHere(h api.Host, ctx context.Context, o api.ListOrder) (l api.RoomList, err error) {
-	all, err := h.Rooms(ctx)
-	l.Has, l.Rooms = uint64(len(all)), []api.RoomInfo{}
-	for _, r := range all {
-		if !wants(&o, &r) {
-			continue
-		}
-		if l.More = len(l.Rooms) >= o.Most; l.More {
-			break
-		}
-		l.Rooms = append(l.Rooms, r)
-	}
-	return l, err
 }
 
 // backendStore implements backend.Store.

@@ -53,12 +53,16 @@ func (h *fakeHost) Room(_ context.Context, o api.RoomOrder) (d api.RoomDetail, e
 	return d, nil
 }
 
-func (h *fakeHost) Rooms(context.Context) (all []api.RoomInfo, _ error) {
+func (h *fakeHost) Rooms(_ context.Context, o api.ListOrder) (api.RoomList, error) {
+	var all []api.RoomInfo
 	for i := range 3 {
 		all = append(all, api.RoomInfo{Room: wire.RoomID(fmt.Sprintf("chat/%d.%s", i, h.name)), Epoch: 1,
 			Labels: map[string]string{"n": fmt.Sprint(i)}})
 	}
-	return append(all, api.RoomInfo{Room: "chat/moving", Epoch: wire.Epoch(len(h.name)), Members: len(h.name)}), nil
+	all = append(all, api.RoomInfo{Room: "chat/moving", Epoch: wire.Epoch(len(h.name)), Members: len(h.name)})
+	has := uint64(len(all))
+	all = slices.DeleteFunc(all, func(r api.RoomInfo) bool { return !o.Wants(r.Room, r.Labels) })
+	return api.RoomList{Rooms: all[:min(len(all), o.Most)], More: len(all) > o.Most, Has: has}, nil
 }
 
 func (h *fakeHost) Command(_ context.Context, q api.CommandOrder) ([]byte, error) {

@@ -66,8 +66,9 @@ func startNodeWith(t *testing.T, name string, role directory.Role, key string, s
 		n.host = &fakeHost{name: name}
 		process.Host, process.Data, process.Tables = n.host, noUserRooms{host: n.host}, memstore.New()
 		process.Check = func(l *health.Findings) { l.Found(health.StoreFull, "redis is out of memory") }
-		process.Report = func(r *api.NodeReport) {
-			r.SetRooms([]api.RoomReport{{Room: "chat/" + name, Host: name, Epoch: 7, Members: 2}})
+		process.Report = func(r *api.NodeReport) { r.RoomCount, r.Members = 1, 2 }
+		process.ReportRooms = func(int) ([]api.RoomReport, int) {
+			return []api.RoomReport{{Room: "chat/" + name, Host: name, Epoch: 7, Members: 2}}, 0
 		}
 	}
 	apart := process

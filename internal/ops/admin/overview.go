@@ -20,7 +20,7 @@ import (
 )
 
 // callReport is the link call that returns a node's api.NodeReport. Its body is the maximum number of rooms to list,
-// withoutRooms for none, or empty for all. Nodes of the first release ignore a number.
+// withoutRooms for none, or empty for all.
 const (
 	callReport   = 0x3f
 	withoutRooms = "brief"
@@ -72,9 +72,8 @@ func (s *server) report(rooms int) api.NodeReport {
 	if s.Report != nil {
 		s.Report(&r)
 	}
-	r.Rooms, r.RoomsLeftOff = cutRooms(r.Rooms, r.RoomsLeftOff, rooms)
-	if rooms == 0 {
-		r.Rooms, r.RoomsLeftOff = nil, 0
+	if rooms > 0 && s.ReportRooms != nil {
+		r.Rooms, r.RoomsLeftOff = s.ReportRooms(min(rooms, api.MaxReportedRooms))
 	}
 	return r
 }

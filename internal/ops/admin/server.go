@@ -46,6 +46,8 @@ type Node struct {
 	Check func(*health.Findings)
 	// Report adds the role-specific fields to the node's report.
 	Report func(*api.NodeReport)
+	// ReportRooms describes a host's first rooms by name, and counts the others. It is nil for a gateway.
+	ReportRooms func(most int) (_ []api.RoomReport, leftOff int)
 	// Locate returns the role-specific fields of what the node knows of a room. It must return when ctx is done.
 	Locate func(context.Context, wire.RoomID) api.Whereabouts
 	// Rooms locates rooms for the backend API.

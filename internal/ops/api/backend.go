@@ -41,6 +41,19 @@ type ListOrder struct {
 	Most   int               `json:"most"`
 }
 
+// Wants reports whether a room may be on the page.
+func (o *ListOrder) Wants(room wire.RoomID, labels map[string]string) bool {
+	if o.Kind != "" && room.Kind() != o.Kind || string(room) <= o.After {
+		return false
+	}
+	for k, v := range o.Labels {
+		if labels[k] != v {
+			return false
+		}
+	}
+	return true
+}
+
 // RoomList is one host's part of a page of rooms.
 type RoomList struct {
 	Rooms []RoomInfo `json:"rooms"`

@@ -1,8 +1,6 @@
 package api
 
 import (
-	"cmp"
-	"slices"
 	"time"
 )
 
@@ -82,17 +80,6 @@ type NodeReport struct {
 
 	// Commit has the subject and time of the Git commit of Build, if they are known.
 	Commit string `json:"commit,omitempty"`
-}
-
-// SetRooms sorts a host's rooms by name, counts them, and keeps the first MaxReportedRooms.
-func (r *NodeReport) SetRooms(rooms []RoomReport) {
-	slices.SortFunc(rooms, func(a, b RoomReport) int { return cmp.Compare(a.Room, b.Room) })
-	r.RoomCount, r.Members = len(rooms), 0
-	for _, room := range rooms {
-		r.Members += room.Members
-	}
-	r.RoomsLeftOff = max(0, len(rooms)-MaxReportedRooms)
-	r.Rooms = rooms[:len(rooms)-r.RoomsLeftOff]
 }
 
 // IsolatedReport describes the process of an isolated kind, which joins the cluster as a host of its own.

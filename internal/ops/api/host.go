@@ -53,8 +53,8 @@ type Host interface {
 	MadeBy(context.Context, MadeByOrder) (bool, error)
 	// TicketIssued closes a live room that the backend has made to those without a ticket.
 	TicketIssued(context.Context, RoomOrder) error
-	// Rooms lists the live rooms by name. Journaled rooms are listed in their durable state.
-	Rooms(context.Context) ([]RoomInfo, error)
+	// Rooms returns a page of the live rooms, by name. Journaled rooms are listed in their durable state.
+	Rooms(context.Context, ListOrder) (RoomList, error)
 
 	// Commands for rooms that are not live anywhere. Any host can execute them.
 

@@ -105,6 +105,16 @@ func (q *Query) Matches(r *Room) bool {
 	return true
 }
 
+// OnlyRoom returns the ID of the only room that can match, if a condition names it.
+func (q *Query) OnlyRoom() (id string, ok bool) {
+	for _, c := range q.conds {
+		if c.col.name == "room" && c.op == "=" {
+			return c.texts[0], true
+		}
+	}
+	return "", false
+}
+
 func (c *condition) matches(r *Room) bool {
 	switch not := c.op == "!=" || c.op == "!~"; {
 	case c.col.users:

@@ -68,9 +68,9 @@ func (d *durableListing) update(now listed, depends, stored uint64) {
 // firstListingTimeout is how long a list waits for rooms that have just started.
 const firstListingTimeout = 500 * time.Millisecond
 
-// ListDurable is like List, but shows only the durable state of journaled rooms, for backends. It omits a room that has
+// ListDurable returns a page of rooms for a backend. It shows only the durable state of journaled rooms, and omits one that has
 // just started if the store does not acknowledge that in time.
-func (h *Host) ListDurable(ctx context.Context) []api.RoomInfo {
+func (h *Host) ListDurable(ctx context.Context, o api.ListOrder) api.RoomList {
 	ctx, cancel := context.WithTimeout(ctx, firstListingTimeout)
 	defer cancel()
 	all := h.table.all()
@@ -82,16 +82,29 @@ func (h *Host) ListDurable(ctx context.Context) []api.RoomInfo {
 		}
 	}
 	waiting.Wait()
-	now := time.Now()
-	var list []api.RoomInfo
+	type row struct {
+		*room
+		listed listed
+	}
+	list := api.RoomList{Rooms: []api.RoomInfo{}}
+	page := first[row]{most: o.Most, compare: func(a, b row) int { return cmp.Compare(a.id, b.id) }}
 	for _, r := range all {
-		if l, known := r.durableListing(); known {
-			info := r.info(now)
-			l.fill(&info)
-			list = append(list, info)
+		l, known := r.durableListing()
+		if !known {
+			continue
+		}
+		if list.Has++; o.Wants(r.id, l.labels) {
+			page.add(row{r, l})
 		}
 	}
-	slices.SortFunc(list, func(a, b api.RoomInfo) int { return cmp.Compare(a.Room, b.Room) })
+	rows, more := page.sorted()
+	now := time.Now()
+	for _, x := range rows {
+		info := x.info(now)
+		x.listed.fill(&info)
+		list.Rooms = append(list.Rooms, info)
+	}
+	list.More = more
 	return list
 }
 

@@ -2,8 +2,7 @@ package engine
 
 import (
 	"cmp"
-	"slices"
-	"strings"
+	"iter"
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
@@ -13,47 +12,47 @@ import (
 
 // Open returns open rooms for matchmaking, those with the most players present first. It implements directory.Host.
 func (h *Host) Open(kind string, f wire.Filter, most int) (open []directory.OpenRoom, more bool) {
-	open = h.openRooms(kind, func(o *directory.OpenRoom) bool { return f.Matches(o.Labels) && o.Free() >= f.Places() })
-	slices.SortFunc(open, func(a, b directory.OpenRoom) int {
+	fullest := first[directory.OpenRoom]{most: most, compare: func(a, b directory.OpenRoom) int {
 		return cmp.Or(cmp.Compare(b.Members+b.Reserved-b.Away, a.Members+a.Reserved-a.Away), cmp.Compare(a.Room, b.Room))
-	})
-	return firstRooms(open, most)
+	}}
+	for o := range h.openRooms(kind, f.Places()) {
+		if f.Matches(o.Labels) {
+			fullest.add(o)
+		}
+	}
+	return fullest.sorted()
 }
 
 // Page returns open rooms for a lobby listing, sorted by name. It implements directory.Host.
 func (h *Host) Page(kind string, f wire.Filter, after string, most int) (open []directory.OpenRoom, more bool) {
-	open = h.openRooms(kind, func(o *directory.OpenRoom) bool {
-		return o.Room.Name() > after && f.Lists(o.Labels) && o.Free() >= f.Places()
-	})
-	slices.SortFunc(open, func(a, b directory.OpenRoom) int { return strings.Compare(string(a.Room), string(b.Room)) })
-	return firstRooms(open, most)
-}
-
-func firstRooms(all []directory.OpenRoom, most int) ([]directory.OpenRoom, bool) {
-	if len(all) <= most {
-		return all, false
-	}
-	return slices.Clip(all[:most]), true
-}
-
-// openRooms returns the open rooms of a kind that wanted accepts.
-func (h *Host) openRooms(kind string, wanted func(*directory.OpenRoom) bool) (all []directory.OpenRoom) {
-	now := time.Now()
-	for _, r := range h.table.all() {
-		if r.kind.Name != kind || r.hasEnded() {
-			continue
-		}
-		r.status.mu.Lock()
-		l, reserved, rev := r.status.listing, r.status.reserved, r.status.rev
-		r.status.mu.Unlock()
-		if !l.Open {
-			continue
-		}
-		if o := r.openRoom(now, l, reserved, rev); wanted(&o) {
-			all = append(all, o)
+	page := first[directory.OpenRoom]{most: most, compare: func(a, b directory.OpenRoom) int { return cmp.Compare(a.Room, b.Room) }}
+	for o := range h.openRooms(kind, f.Places()) {
+		if o.Room.Name() > after && f.Lists(o.Labels) {
+			page.add(o)
 		}
 	}
-	return all
+	return page.sorted()
+}
+
+// openRooms iterates over the open rooms of a kind that have so many free places.
+func (h *Host) openRooms(kind string, places int) iter.Seq[directory.OpenRoom] {
+	return func(yield func(directory.OpenRoom) bool) {
+		now := time.Now()
+		for _, r := range h.table.all() {
+			if r.kind.Name != kind || r.hasEnded() {
+				continue
+			}
+			r.status.mu.Lock()
+			l, reserved, rev := r.status.listing, r.status.reserved, r.status.rev
+			r.status.mu.Unlock()
+			if !l.Open {
+				continue
+			}
+			if o := r.openRoom(now, l, reserved, rev); o.Free() >= places && !yield(o) {
+				return
+			}
+		}
+	}
 }
 
 // openRoom describes the room for matchmaking.

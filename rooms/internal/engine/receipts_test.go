@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/testkit/memstore"
 	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
@@ -385,7 +386,7 @@ var journaledOnly = map[string]rooms.Durability{"journal": rooms.Journal()}
 func TestReadsWaitForTheJournal(t *testing.T) {
 	inBankCluster(t, journaledOnly, func(t *testing.T, c *bankCluster) {
 		h := c.start().open()
-		label := func() string { return h.ListDurable(t.Context())[0].Labels["count"] }
+		label := func() string { return h.ListDurable(t.Context(), api.ListOrder{Most: 10}).Rooms[0].Labels["count"] }
 		h.wantAnswer(1, "label", "1")
 		if got := label(); got != "1" {
 			t.Errorf("after the answer the list shows %q", got)
@@ -424,7 +425,7 @@ func TestFirstReadHasLabels(t *testing.T) {
 		if d, err := b.Commands.Detail(t.Context(), bankRoom); err != nil || d.Labels["count"] != "1" || !d.Open {
 			t.Errorf("the room is %+v, %v", d.RoomInfo, err)
 		}
-		if list := b.ListDurable(t.Context()); len(list) != 1 || list[0].Labels["count"] != "1" {
+		if list := b.ListDurable(t.Context(), api.ListOrder{Most: 10}).Rooms; len(list) != 1 || list[0].Labels["count"] != "1" {
 			t.Errorf("the list is %+v", list)
 		}
 	})

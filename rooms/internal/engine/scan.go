@@ -9,6 +9,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/query"
 	"github.com/limpet-games/limpet/internal/sys/version"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/wire"
 )
 
 // scanCheck is the number of rooms between checks of a scan's context.
@@ -21,7 +22,8 @@ func (h *Host) Scan(ctx context.Context, q *query.Query) (*query.Partial, error)
 	now, build := time.Now(), version.Program()
 	host := h.cfg.Node.Name()
 	var seen query.Room // reused: it holds what was copied under the room's lock
-	for i, r := range h.table.all() {
+	candidates, all := h.table.candidates(q)
+	for i, r := range candidates {
 		if i%scanCheck == 0 && ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
@@ -29,7 +31,23 @@ func (h *Host) Scan(ctx context.Context, q *query.Query) (*query.Partial, error)
 		seen.Host, seen.Build = host, build
 		p.Add(&seen)
 	}
+	p.Rooms = uint64(all) // the answer covers the others too
 	return p, nil
+}
+
+// candidates returns the live instances that may match q, and the number of all. Each command for a room finds its host so.
+func (t *roomTable) candidates(q *query.Query) (_ []*room, all int) {
+	id, isOne := q.OnlyRoom()
+	if !isOne {
+		rooms := t.all()
+		return rooms, len(rooms)
+	}
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	if r := t.live[wire.RoomID(id)]; r != nil {
+		return []*room{r}, len(t.live)
+	}
+	return nil, len(t.live)
 }
 
 // HasUser reports whether match accepts the user of any published member.

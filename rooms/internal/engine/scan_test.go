@@ -62,6 +62,14 @@ func TestScanSeesWhatRoomsPublish(t *testing.T) {
 		if got := scanTable(t, h.Host, "count, sum(num.got), max(inputs) where host = a by kind"); got != "[[measured 2 5 5] [ticking 1 - 0]]" {
 			t.Error(got)
 		}
+		for room, want := range map[string]string{"measured/two": "[[measured/two]]", "measured/three": "[]", "ticking/clock": "[]"} {
+			if got := scanTable(t, h.Host, "room where kind = measured and room = '"+room+"'"); got != want {
+				t.Errorf("%s: %s", room, got)
+			}
+		}
+		if reports, leftOff := h.Reports(1); len(reports) != 1 || reports[0].Room != "measured/one" || reports[0].Members != 1 || leftOff != 2 {
+			t.Errorf("reports: %+v, and %d more", reports, leftOff)
+		}
 		until(t, "the clock ticks", func() bool {
 			return scanTable(t, h.Host, "room where ticks > 3 and lateness < 60000") == "[[ticking/clock]]"
 		})

@@ -119,6 +119,25 @@ func (h *Host) List() []api.RoomInfo {
 	return list
 }
 
+// Reports describes the first live rooms by name, and counts the others.
+func (h *Host) Reports(most int) (reports []api.RoomReport, leftOff int) {
+	all := h.table.all()
+	byName := first[*room]{most: most, compare: func(a, b *room) int { return cmp.Compare(a.id, b.id) }}
+	for _, r := range all {
+		byName.add(r)
+	}
+	chosen, _ := byName.sorted()
+	now := time.Now()
+	for _, r := range chosen {
+		i := r.info(now)
+		reports = append(reports, api.RoomReport{
+			Room: string(i.Room), Host: i.Host.Name(), Epoch: uint64(i.Epoch), Incarnation: uint64(i.Incarnation),
+			Members: i.Members, Max: i.Max, Connected: i.Connected, Labels: i.Labels, Cost: r.cost(now),
+		})
+	}
+	return reports, len(all) - len(chosen)
+}
+
 // want returns the room's placement requirements.
 func (r *room) want() directory.Want {
 	r.status.mu.Lock()
