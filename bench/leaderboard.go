@@ -72,6 +72,20 @@ func (b *boardRun) start(ctx context.Context) (err error) {
 	if b.cluster, err = b.startCluster(ctx, "leaderboard", cfg); err != nil {
 		return err
 	}
+	if err := b.fill(ctx); err != nil {
+		return err
+	}
+	for n := range scoringRooms {
+		if err := b.cluster.Create(ctx, fmt.Sprint("game/", n)); err != nil {
+			return err
+		}
+	}
+	_, err = b.run(ctx, 1, rooms.BoardRun{Every: 50 * time.Millisecond, Ranks: true}) // the shards build their indexes
+	return err
+}
+
+// fill adds the players to the empty board.
+func (b *boardRun) fill(ctx context.Context) error {
 	steps, last := map[string][]int{}, map[string]int{}
 	for n := range b.players {
 		shard := rooms.Board.Shard(rooms.BoardUser(n))
@@ -82,13 +96,7 @@ func (b *boardRun) start(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	for n := range scoringRooms {
-		if err := b.cluster.Create(ctx, fmt.Sprint("game/", n)); err != nil {
-			return err
-		}
-	}
-	_, err = b.run(ctx, 1, rooms.BoardRun{Every: 50 * time.Millisecond, Ranks: true}) // the shards build their indexes
-	return err
+	return nil
 }
 
 func (b *boardRun) command(ctx context.Context, room string, command, response any) error {

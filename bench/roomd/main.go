@@ -37,6 +37,8 @@ func main() {
 		host.Main(accounts.Kinds()...)
 	case "alarms":
 		host.Main(append(rooms.Alarms(), ledger.Kind("ledger", time.Second))...)
+	case "features":
+		host.Main(rooms.Features()...)
 	case "leaderboard":
 		host.HandleFunc("GET /rank/{user}", rank)
 		host.Main(rooms.Leaderboard()...)
@@ -51,7 +53,7 @@ func main() {
 	case "e2e":
 		host.Main(served.Kinds()...)
 	default:
-		log.Fatalf("BENCH_KINDS=%q: want accounts, alarms, leaderboard, messages, profiles, rows, shots or e2e", set)
+		log.Fatalf("BENCH_KINDS=%q: want accounts, alarms, features, leaderboard, messages, profiles, rows, shots or e2e", set)
 	}
 }
 
