@@ -17,7 +17,10 @@ const Subprotocol = "limpet.v1"
 
 // Minor is the highest minor protocol version that this build supports. If a peer announces a lower version, both sides
 // use the lower one.
-const Minor = 5
+const Minor = 6
+
+// MinorMoves is the minor version from which clients understand moves in the deltas of lists.
+const MinorMoves = 6
 
 // MinMinor is the lowest minor protocol version that gateways accept in a hello.
 const MinMinor = 3

@@ -103,6 +103,7 @@ type Attach struct {
 	// Silence is the time since the gateway got the room's last message of At's epoch, or 0 if that is unknown. A rewound
 	// room learns from it how far members had seen it run.
 	Silence time.Duration
+	Minor   uint8 // the minor version of the protocol that the client speaks, or 0 if the gateway does not say
 }
 
 // ConfirmResume is the text sent with CodeBusy if another connection has resumed since a tentative resume's token was
@@ -150,7 +151,7 @@ func (f Attach) Append(b []byte) []byte {
 	b = wire.AppendStr8(b, f.User)
 	b = wire.AppendBytes16(b, f.Data)
 	// Except for State, an optional field is present if it or a later one is set.
-	hasSilence := f.Silence >= time.Microsecond
+	hasSilence := f.Silence >= time.Microsecond || f.Minor != 0
 	hasSeat := f.Seat != 0 || hasSilence
 	hasSent := f.Sent.Known() || hasSeat
 	hasTokenEpoch := f.TokenEpoch != 0 || hasSent
@@ -182,6 +183,9 @@ func (f Attach) Append(b []byte) []byte {
 	}
 	if hasSilence {
 		b = be.AppendUint32(b, uint32(min(f.Silence.Microseconds(), math.MaxUint32)))
+	}
+	if f.Minor != 0 {
+		b = append(b, f.Minor)
 	}
 	return b
 }
@@ -229,6 +233,9 @@ func DecodeAttach(p []byte) (Attach, error) {
 		}
 		if r.Err() == nil && r.Len() > 0 {
 			f.Silence = time.Duration(r.U32("silence")) * time.Microsecond
+		}
+		if r.Err() == nil && r.Len() > 0 {
+			f.Minor = r.U8("minor")
 		}
 	}
 	return f, named(&r, "attach")

@@ -2,7 +2,7 @@ import { Accounts } from './accounts.js';
 import { socketURL } from './addresses.js';
 import { Backoff } from './backoff.js';
 import { Calls } from './calls.js';
-import { encode, MINOR, Mode, toBytes } from './codec.js';
+import { encode, MIN_MINOR, Mode, toBytes } from './codec.js';
 import * as Type from './frame-types.js';
 import { isFinalClose, isRetryable, LimpetError, OUTDATED } from './codes.js';
 import { Connector } from './connector.js';
@@ -399,7 +399,7 @@ export class Client extends Emitter {
   get #rejection() { return new LimpetError(108, this.#rejections.why(this.url)); }
 
   #accepts(welcome) {
-    if (welcome.minor < MINOR) {
+    if (welcome.minor < MIN_MINOR) {
       this.#finish(new LimpetError(4501, `the gateway at ${this.url} is too old for this client: upgrade it`));
       return false;
     }

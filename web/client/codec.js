@@ -9,7 +9,7 @@ import { decodeText, encodeText } from './utf8.js';
 export { Type };
 
 export const SUBPROTOCOL = 'limpet.v1';
-export const MINOR = 5;
+export const MINOR = 6, MIN_MINOR = 5;
 
 export const Mode = Object.freeze({ join: 0, create: 1, joinOrCreate: 2, any: 3, spectate: 4 });
 export const How = Object.freeze(['joined', 'resumed', 'gap', 'rewound']);

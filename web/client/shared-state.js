@@ -4,6 +4,7 @@ import { decodeText } from './utf8.js';
 
 export const BOOL = 1, NUMBER = 2, FLOAT = 3, SINGLE = 4, TEXT = 5, BYTES = 6, OPTIONAL = 7, STRUCT = 8, LIST = 9, KEYED = 10, MAP = 11;
 const GONE = 0, CHANGED = 1, AGAIN = 2, NEW = 3; // what happened to a row
+const MOVE = 1; // a header that belongs to no row
 const KEY = 4, WIDE_INNER = 32, WIDE_KEYS = 64, WIDE_VALUES = 128; // a field's marks
 const MAX_ROWS = 1 << 20;
 
@@ -386,8 +387,20 @@ class Reader {
 
   /** @param {Form} f @param {Rows} x */
   order(f, x) {
-    x.order = this.cut(x.order, this.count(x.order.length), () => () => this.uint());
+    this.spliceOrder(x);
     x.replace(x.order.map((i) => (x.has[i] ?? fail()).shown));
+  }
+
+  /** @param {Rows} x */
+  spliceOrder(x) { x.order = this.cut(x.order, this.count(x.order.length), () => () => this.uint()); }
+
+  /** Reads and applies a move in a list without keys. Its objects stay where they are. @param {any[]} rows */
+  move(rows) {
+    const n = this.count(rows.length), from = this.count(rows.length - n), to = this.count(rows.length - n);
+    for (let k = 0; k < n; k++) {
+      const i = to > from ? n - 1 - k : k;
+      rows[to + i] = assign(rows[to + i], rows[from + i]);
+    }
   }
 
   /**
@@ -400,9 +413,15 @@ class Reader {
     let set;
     const gone = new Map(); // a key may be removed and added again
     x.changedIn = taken;
-    for (let i = -1; ;) {
+    for (let i = -1, moved = false; ;) {
       const head = this.uint();
-      if (head === 0) return i >= 0;
+      if (head === 0) return i >= 0 || moved;
+      if (head === MOVE && f.kind !== MAP) {
+        if (f.kind === LIST) this.move(x.has);
+        else this.spliceOrder(x);
+        moved = true;
+        continue;
+      }
       i += Math.floor(head / 4);
       const what = head % 4;
       if (head < 4 || i > 2 * MAX_ROWS) fail();
@@ -448,6 +467,19 @@ class Reader {
     x.keys[i] = key;
     x.numbers.set(key, i);
   }
+}
+
+/** Returns a copy of a value without lists or maps, which reuses the objects of another. @param {any} had @param {any} source @returns {any} */
+function assign(had, source) {
+  if (!(source instanceof Struct)) return source instanceof Rows ? fail() : source;
+  const x = had instanceof Struct ? had : new Struct({}), { fields } = source;
+  x.changedIn = taken;
+  x.fields = fields;
+  for (let i = 0; i < fields.length; i++) {
+    const value = assign(x.has[i], source.has[i]);
+    if (!Object.is(value, x.has[i])) x.shown[fields[i].name] = show(fields[i], x.has[i] = value);
+  }
+  return x;
 }
 
 /** Removes a row. Its key stays if it now belongs to another row. @param {Form} f @param {Rows} x @param {number} i */

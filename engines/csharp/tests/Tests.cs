@@ -121,6 +121,28 @@ sealed class Tests
         }
     }
 
+    public void AMoveHasTheEventsOfAScroll()
+    {
+        foreach (bool watched in new[] { false, true })
+        {
+            var (root, changes) = (new StateObject(), new StateChanges());
+            var decoder = new StateDecoder(root, changes);
+            void Take(string hex)
+            {
+                byte[] state = FakeSocket.Unhex(hex);
+                decoder.Apply(state, state.Length);
+                log.Clear();
+                changes.Raise(null);
+            }
+            Take($"01 0801 04{Text("hand")} 00 0905 04 0161 0162 0162 0163");
+            var cards = (StateList<object>)root["hand"];
+            if (watched) cards.Added += (i, card) => log.Add($"+[{i}]{card}");
+            else cards.Changed += (i, card) => log.Add($"~[{i}]{card}");
+            Take("00 01 00 01 03 01 00 11 0164 00");
+            Equal(log, watched ? new[] { "+[3]d" } : new[] { "~[0]b", "~[2]c", "~[3]d" });
+        }
+    }
+
     public void ADisposedTrackerCleansUp()
     {
         IDisposable tracker = Join().Shared.Grid[0].Track(n => () => log.Add($"-{n}"));

@@ -121,6 +121,20 @@ func test_nodes_by_index_and_by_row_both_follow_a_list() -> void:
 		equal("".join(range(by_index.size()).map(func(index: int) -> String: return by_index.get(index, "?"))), hand)
 
 
+func test_a_move_has_the_signals_of_a_scroll() -> void:
+	for watched: bool in [false, true]:
+		var top := LimpetStruct.new()
+		var decoder := Decoder.new(top)
+		equal(decoder.apply("0108010468616e64000905040161016201620163".hex_decode()), true)
+		decoder.announce()
+		var cards: LimpetRows = top.get("hand")
+		(cards.added if watched else cards.changed).connect(func(i: int, card: String) -> void: seen.append("%d%s" % [i, card]))
+		seen.clear()
+		equal(decoder.apply("0001000103010011016400".hex_decode()), true)
+		decoder.announce()
+		equal("".join(seen), "3d" if watched else "0b2c3d")
+
+
 func test_values_keep_their_meaning_in_go() -> void:
 	join()
 	var text := r'{"type":"Claim","ID":18446744073709551615,"Seeds":{"a":[76561198000000001,9223372036854775808]},"Debt":-9007199254740993,"Gold":0,"Any":"\" 76561198000000001"}'

@@ -1,6 +1,7 @@
 package statesync
 
 import (
+	"cmp"
 	"encoding/binary"
 	"maps"
 	"slices"
@@ -155,12 +156,46 @@ func (d *decoder) list(f *form, x *value) {
 	if len(x.list) > maxRows {
 		d.fail("too many rows")
 	}
-	d.heads(f, func(i, what int) *value {
+	d.heads(f, func() { d.move(x.list) }, func(i, what int) *value {
 		if i >= len(x.list) || what == rowGone || what == rowNew {
 			return nil
 		}
 		return x.list[i]
 	})
+}
+
+// move reads and applies a move in a list without keys.
+func (d *decoder) move(list []*value) {
+	n := d.count(len(list))
+	from, to := d.count(len(list)-n), d.count(len(list)-n)
+	for k := 0; k < n && d.err == nil; k++ {
+		i := k
+		if to > from {
+			i = n - 1 - k
+		}
+		list[to+i].assign(list[from+i])
+	}
+}
+
+// assign makes x a copy of a value that has no list or map.
+func (x *value) assign(from *value) {
+	if x.number, x.text = from.number, from.text; from.of == nil {
+		x.of = nil
+	} else {
+		x.of = cmp.Or(x.of, new(value))
+		x.of.assign(from.of)
+	}
+	for i, field := range from.list {
+		if i == len(x.list) {
+			x.list = append(x.list, new(value))
+		}
+		x.list[i].assign(field)
+	}
+}
+
+// isFlat reports whether a value has no list or map.
+func (f *form) isFlat() bool {
+	return f == nil || f.kind < kindList && f.of.isFlat() && !slices.ContainsFunc(f.fields, func(x *form) bool { return !x.isFlat() })
 }
 
 // replace reads and applies a splice at from: the number of rows to delete,
@@ -172,13 +207,17 @@ func replace[T any](d *decoder, was []T, from int, come func(n int) []T) []T {
 }
 
 // heads reads and applies row changes. row returns the row to change, or nil if
-// the change is invalid.
-func (d *decoder) heads(f *form, row func(i, what int) *value) {
+// the change is invalid. move reads a move.
+func (d *decoder) heads(f *form, move func(), row func(i, what int) *value) {
 	var set []byte
 	for i := -1; d.err == nil; {
 		head := d.uint()
 		if head == 0 {
 			return
+		}
+		if head == headMove && (f.kind == kindKeyed || f.kind == kindList && f.of.isFlat()) {
+			move()
+			continue
 		}
 		if head>>2 == 0 || head>>2 > 2*maxRows {
 			d.fail("no such row")
@@ -204,8 +243,12 @@ func (d *decoder) heads(f *form, row func(i, what int) *value) {
 
 func (d *decoder) slots(f *form, x *value) {
 	var added []int // in ascending order
-	removed := false
-	d.heads(f, func(i, what int) *value {
+	removed, moved := false, false
+	move := func() {
+		moved = true
+		d.splice(x)
+	}
+	d.heads(f, move, func(i, what int) *value {
 		switch what {
 		case rowGone:
 			if x.slots[i] == nil {
@@ -238,7 +281,7 @@ func (d *decoder) slots(f *form, x *value) {
 		}
 	})
 	if f.kind == kindKeyed && d.err == nil {
-		d.order(x, added, removed)
+		d.order(x, added, removed || moved)
 	}
 	if removed {
 		x.keys = nil
@@ -277,10 +320,9 @@ func (f *form) keyOf(row *value) key {
 	return key{k.number, k.text}
 }
 
-// order reads the new order of a keyed list, which has got the given slots, and may have lost some.
-func (d *decoder) order(x *value, added []int, removed bool) {
-	had := len(x.order)
-	from := d.count(had)
+// splice reads and applies a splice of a keyed list's order, and returns its position.
+func (d *decoder) splice(x *value) int {
+	from := d.count(len(x.order))
 	x.order = replace(d, x.order, from, func(n int) []int {
 		var come []int
 		for range n {
@@ -291,7 +333,13 @@ func (d *decoder) order(x *value, added []int, removed bool) {
 		}
 		return come
 	})
-	if !removed && from == had && slices.Equal(x.order[had:], added) { // they were appended
+	return from
+}
+
+// order reads the new order of a keyed list, which has got the given slots. disturbed is set if others have gone or moved.
+func (d *decoder) order(x *value, added []int, disturbed bool) {
+	had := len(x.order)
+	if from := d.splice(x); !disturbed && from == had && slices.Equal(x.order[had:], added) { // they were appended
 		return
 	}
 	here := slices.Sorted(slices.Values(x.order))

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"math"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -76,6 +77,7 @@ func (*examples) Connected(uint64) bool          { return true }
 // life records what member 1 takes as do changes the state, step by step.
 func life[T any](e *examples, name string, state *T, eye func() Eye, do ...func()) {
 	s, c, m := NewShadow(planOf[T](e.t), e), Client{}, Member{ID: 1}
+	s.AllowMoves(true)
 	x := example{Name: name}
 	for _, do := range append([]func(){func() {}}, do...) {
 		do()
@@ -207,6 +209,41 @@ func TestGoldenStates(t *testing.T) {
 		func() { nested.Heroes[1] = &hero{1, map[int]*item{1: {1, 1}}} },
 		func() { nested.Heroes[2] = &hero{2, map[int]*item{1: {2, 2}}} },
 		func() { nested.Heroes[1].Bag[1].Count, nested.Heroes[2].Bag[1].Count = 5, 7 })
+
+	type line struct {
+		Text string
+		At   *struct{ X int }
+	}
+	type entry struct {
+		ID int `share:"key"`
+	}
+	logs := &struct {
+		Words []string
+		Lines []*line
+		Keyed []entry
+	}{}
+	set := func(ids ...[]int) func() {
+		return func() {
+			logs.Words, logs.Lines, logs.Keyed = nil, nil, nil
+			for _, id := range slices.Concat(ids...) {
+				l := &line{Text: fmt.Sprint("l", id)}
+				if id%3 == 0 {
+					l.At = &struct{ X int }{id}
+				} else if id%7 == 0 {
+					l = nil
+				}
+				logs.Words, logs.Lines, logs.Keyed = append(logs.Words, fmt.Sprint(id)), append(logs.Lines, l), append(logs.Keyed, entry{id})
+			}
+		}
+	}
+	span := func(from, to int) (ids []int) {
+		for id := from; id < to; id++ {
+			ids = append(ids, id)
+		}
+		return ids
+	}
+	set(span(0, 66))()
+	life(e, "rows that move", logs, nil, set(span(2, 68)), set(span(70, 71), span(2, 20), span(23, 50), span(80, 84), span(50, 68)))
 
 	const private, public = "03 0801 0468616e64 00 0905 01 03616365", "01 0801 047475726e 00 0201"
 	e.given("a whole public part alone ends the private state", private+public+"02", public+"04", "00 01 02")

@@ -25,6 +25,7 @@ type Shadow struct {
 	adaptations []adaptation // applied to the type's plan to get plan
 	reader      reader
 	marks       marks
+	mover       mover
 	all         *table // one row
 	sights      []*sightRows
 	side        int    // the side of the tables that clients have
@@ -64,14 +65,14 @@ func (s *Shadow) OnScan(f func(*mirror.Mirror, []mirror.Change)) { s.reader.scan
 // reset discards the state, so that a full state is sent with plan p.
 func (s *Shadow) reset(p *Plan) {
 	old := s.reader
-	s.plan, s.reader, s.all, s.sights, s.renewed = p, newReader(p), newTable(nil, &p.rows), nil, true
+	s.plan, s.reader, s.all, s.sights, s.renewed = p, newReader(p), newTable(nil, &p.rows, &s.mover), nil, true
 	s.reader.members, s.reader.scanned, s.reader.thresholds, s.reader.marks = old.members, old.scanned, old.thresholds, &s.marks
 	s.all.grow(1)
 	if p.rare != nil {
 		s.rare = map[string]rareField{}
 	}
 	for _, x := range p.sight {
-		s.sights = append(s.sights, newSightRows(x))
+		s.sights = append(s.sights, newSightRows(x, &s.mover))
 	}
 }
 
@@ -140,8 +141,7 @@ func (s *Shadow) read(p unsafe.Pointer) {
 func (s *Shadow) write() {
 	is := s.all.row(s.reader.side, 0)
 	s.writeChanges(&is)
-	// A delta grows the full state by at most its own length.
-	if s.size += len(s.changes); s.renewed || s.size > MaxAll {
+	if s.size += s.mover.growth(len(s.changes)); s.renewed || s.size > MaxAll {
 		s.whole = s.appendWhole(s.whole[:0], &is)
 		if excess := len(s.whole) - MaxAll; excess > 0 && s.reader.shed(s.plan.all, &is, excess, MaxAll) {
 			s.writeChanges(&is)

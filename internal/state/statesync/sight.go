@@ -47,8 +47,8 @@ func (o *outcome) reset() { *o = outcome{size: o.size, left: o.left} }
 // slack is how much a row of a Near may grow before it is measured again.
 const slack = 32
 
-func newSightRows(s *sight) *sightRows {
-	v := &sightRows{sight: s, t: newTable(s.rows, &s.rows.rows)}
+func newSightRows(s *sight, m *mover) *sightRows {
+	v := &sightRows{sight: s, t: newTable(s.rows, &s.rows.rows, m)}
 	if s.team {
 		v.seats, v.first = [2]map[uint64]int32{{}, {}}, map[unsafe.Pointer]uint64{}
 	}
@@ -150,8 +150,8 @@ func (v *sightRows) compare(r *reader, from int) {
 			o.from = int32(len(v.buf))
 			v.buf = v.t.rowChanges(v.buf, i, from, to)
 			o.to = int32(len(v.buf))
-			o.size += o.to - o.from // a delta grows the row by at most its own length
-			o.left -= o.to - o.from
+			growth := int32(v.t.mover.growth(int(o.to - o.from)))
+			o.size, o.left = o.size+growth, o.left-growth
 		}
 		if o.left >= 0 {
 			continue

@@ -7,6 +7,7 @@ import "cmp"
 type table struct {
 	form  *form
 	rows  *layout
+	mover *mover
 	sides [2]side
 	kids  []*table // the lists and maps inside the rows, len(rows.kids) per row
 
@@ -43,8 +44,8 @@ type row struct {
 	side  int
 }
 
-func newTable(f *form, rows *layout) *table {
-	t := &table{form: f, rows: rows}
+func newTable(f *form, rows *layout, m *mover) *table {
+	t := &table{form: f, rows: rows, mover: m}
 	if f != nil && f.keyed() {
 		if f.key.kind == kindText && !f.key.digits {
 			t.byText = map[string]int32{}
@@ -76,7 +77,7 @@ func (t *table) grow(n int) {
 	}
 	for len(t.kids) < n*len(t.rows.kids) {
 		f := t.rows.kids[len(t.kids)%len(t.rows.kids)]
-		t.kids = append(t.kids, newTable(f, &f.rows))
+		t.kids = append(t.kids, newTable(f, &f.rows, t.mover))
 	}
 }
 

@@ -209,6 +209,12 @@ func (d *weigher) heads(s *scale) (inner int) {
 	var set []byte
 	for head := d.uint(); head != 0; head = d.uint() {
 		switch what := head & 3; {
+		case head == headMove && s.kind == kindKeyed:
+			d.splice()
+		case head == headMove:
+			d.uint()
+			d.uint()
+			d.uint()
 		case what == rowGone:
 		case what == rowNew:
 			if s.key != nil {
@@ -225,11 +231,16 @@ func (d *weigher) heads(s *scale) (inner int) {
 		}
 	}
 	if s.kind == kindKeyed {
-		d.uint()
-		d.uint()
-		for range d.uint() {
-			d.uint()
-		}
+		d.splice()
 	}
 	return inner
+}
+
+// splice skips a splice of an order.
+func (d *weigher) splice() {
+	d.uint()
+	d.uint()
+	for range d.count(maxRows) {
+		d.uint()
+	}
 }

@@ -72,24 +72,25 @@ func (t *table) changes(b []byte, from, to int) []byte {
 			}
 		}
 	}
-	b = append(b, 0)
 	switch {
 	case t.form.kind != kindKeyed:
-		return b
+		return append(b, 0)
 	case known && !t.tracker.reordered:
-		return append(binary.AppendUvarint(b, uint64(is.count)), 0, 0)
+		return appendSplice(append(b, 0), is.count, 0, nil)
 	}
-	return appendOrder(b, was.order, is.order)
+	return t.mover.appendEnd(b, was.order, is.order)
 }
 
-// appendOrder encodes the order of keyed rows as one splice: its position, the
-// number of slots to delete, and the slots to insert.
+// appendOrder encodes the order of keyed rows as one splice.
 func appendOrder(b []byte, was, is []int32) []byte {
 	from, end := cut(0, len(was), len(is), func(i, j int) bool { return was[i] == is[j] })
-	b = binary.AppendUvarint(b, uint64(from))
-	b = binary.AppendUvarint(b, uint64(len(was)-end-from))
-	b = binary.AppendUvarint(b, uint64(len(is)-end-from))
-	for _, slot := range is[from : len(is)-end] {
+	return appendSplice(b, from, len(was)-end-from, is[from:len(is)-end])
+}
+
+// appendSplice encodes a splice of an order: its position, the number of slots to delete, and the slots to insert.
+func appendSplice(b []byte, at, gone int, slots []int32) []byte {
+	b = appendUvarints(b, at, gone, len(slots))
+	for _, slot := range slots {
 		b = binary.AppendUvarint(b, uint64(slot))
 	}
 	return b
@@ -116,7 +117,7 @@ func (t *table) listChanges(b []byte, from, to int) []byte {
 	if t.form.key != nil {
 		return t.placedChanges(b, from, to)
 	}
-	was, is := t.sides[from].count, t.sides[to].count
+	start, was, is := len(b), t.sides[from].count, t.sides[to].count
 	n := is // positions to compare individually
 	if was == is {
 		b = append(b, 0)
@@ -142,7 +143,7 @@ func (t *table) listChanges(b []byte, from, to int) []byte {
 			k = h.last
 		}
 	}
-	return append(b, 0)
+	return t.withMoves(append(b, 0), start, from, to)
 }
 
 // longSplice is the number of rows from which a splice is compared with sending the changed positions.

@@ -10,6 +10,7 @@ import (
 	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/result"
+	"github.com/limpet-games/limpet/wire"
 )
 
 // estate is a game with a large state, of which a tick changes little.
@@ -84,7 +85,7 @@ func scrollingRows() *estate {
 }
 
 // openEstate starts a room with one member. Next runs a tick as a host does, and returns the bytes that it sends and stores.
-func openEstate(t testing.TB, e *estate, d rooms.Durability, a peer.Attach) (r *Room, next func() (sent, stored int)) {
+func openEstate(t testing.TB, e *estate, d rooms.Durability) (r *Room, next func() (sent, stored int)) {
 	kind, err := methods.Routed(rooms.Kind{Name: "k", New: func() rooms.Handler { return e }, TickRate: 20, Durability: d}).Checked()
 	if err != nil {
 		t.Fatal(err)
@@ -97,8 +98,7 @@ func openEstate(t testing.TB, e *estate, d rooms.Durability, a peer.Attach) (r *
 		t.Fatal(err)
 	}
 	r.Saved(start, mark)
-	a.Member, a.Generation = 1, 1
-	r.Attach(start, &nullPort{handle: 1}, a)
+	r.Attach(start, &nullPort{handle: 1}, peer.Attach{Member: 1, Generation: 1, Minor: wire.Minor})
 	now := start
 	next = func() (sent, stored int) {
 		before := r.SyncStats().Bytes
@@ -127,7 +127,7 @@ func openEstate(t testing.TB, e *estate, d rooms.Durability, a peer.Attach) (r *
 // A result has the rows that the update for clients has found, and those that have changed since.
 func TestChangesAreFoundOnce(t *testing.T) {
 	e := farms()
-	r, next := openEstate(t, e, rooms.Journal(), peer.Attach{})
+	r, next := openEstate(t, e, rooms.Journal())
 	wantSaved := func(scans int) {
 		t.Helper()
 		before := r.game.form.Scans()
@@ -160,6 +160,23 @@ func TestChangesAreFoundOnce(t *testing.T) {
 	wantSaved(0)
 }
 
+func TestScrollingCostsLittleUnlessAClientIsOlder(t *testing.T) {
+	r, next := openEstate(t, scrollingRows(), rooms.Journal())
+	want := func(when string, small bool) {
+		t.Helper()
+		next() // has the full state for a newcomer
+		if sent, stored := next(); (sent < 1000) != small || stored > 1000 {
+			t.Errorf("%s: a tick sends %d bytes, and stores %d", when, sent, stored)
+		}
+	}
+	want("alone", true)
+	old := &nullPort{handle: 2}
+	r.Attach(r.now, old, peer.Attach{Member: 2, Generation: 1, Minor: wire.MinorMoves - 1})
+	want("with an older client", false)
+	r.PortDown(r.now, old)
+	want("after it has gone", true)
+}
+
 // BenchmarkLargeState measures a tick that changes 10 of 5,000 rows, without and with a journal.
 func BenchmarkLargeState(b *testing.B) {
 	for _, c := range []struct {
@@ -168,7 +185,7 @@ func BenchmarkLargeState(b *testing.B) {
 	}{{"nested", farms}, {"plain", changingRows}, {"scrolling", scrollingRows}} {
 		for i, d := range []rooms.Durability{rooms.Checkpoint(time.Hour), rooms.Journal()} {
 			b.Run(c.name+[]string{"/shared", "/journaled"}[i], func(b *testing.B) {
-				_, next := openEstate(b, c.game(), d, peer.Attach{})
+				_, next := openEstate(b, c.game(), d)
 				var sent, stored int
 				for b.Loop() {
 					x, y := next()

@@ -29,6 +29,16 @@ for (const { name, steps } of golden) {
   });
 }
 
+test('rows that move take the contents of others, in place', () => {
+  const s = new SharedState(), [first, scrolled] = golden.find((x) => x.name === 'rows that move').steps;
+  s.take(unhex(first.bytes));
+  const line = s.shown.lines[1], entry = s.shown.keyed[2];
+  s.take(unhex(scrolled.bytes));
+  assert.equal(s.shown.lines[1], line);
+  assert.equal(line.text, 'l3');
+  assert.equal(s.shown.keyed[0], entry);
+});
+
 // The states of one example: the first one is whole.
 const states = (name) => golden.find((x) => x.name === name).steps.map((s) => unhex(s.bytes));
 

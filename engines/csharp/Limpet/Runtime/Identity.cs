@@ -8,7 +8,7 @@ namespace Limpet
     /// <summary>What a client says about itself in hello: its instance, its version, its token and its guest token.</summary>
     sealed class Identity
     {
-        public const int Minor = 5; // of the protocol
+        public const int Minor = 6, MinMinor = 5; // of the protocol: the client's own, and the lowest that it accepts
         const string Agent = "limpet-csharp/0.14.0";
 
         readonly ClientOptions options;

@@ -363,7 +363,7 @@ namespace Limpet
 
         void Welcome(in Frame f)
         {
-            if (f.Minor < Identity.Minor)
+            if (f.Minor < Identity.MinMinor)
             {
                 Close(new LimpetException(Code.BadVersion, $"the gateway at {Connector.Url} is too old for this client: upgrade it"));
                 return;

@@ -44,7 +44,8 @@ const Payload := preload("payload.gd")
 const Socket := preload("socket.gd")
 const _Connector := preload("connector.gd")
 
-const _MINOR := 5 # of the protocol
+const _MINOR := 6 # of the protocol
+const _MIN_MINOR := 5 # that a gateway must speak
 const _AGENT := "limpet-godot/0.14.0"
 
 ## Gateways of one cluster, such as wss://play.example. The default is the server of the page in a web export, and
@@ -429,7 +430,7 @@ func _handle(frame: Dictionary) -> void:
 
 
 func _welcome(frame: Dictionary) -> void:
-	if frame.minor < _MINOR:
+	if frame.minor < _MIN_MINOR:
 		var why := "the gateway at %s is too old for this client: upgrade it" % _connector.url
 		_close(LimpetError.new(LimpetError.Code.BAD_VERSION, why))
 		return

@@ -10,6 +10,7 @@ namespace Limpet
     {
         const int MaxRows = 1 << 20;
         const int Gone = 0, Changed = 1, Again = 2, New = 3; // what has happened to a row
+        const int Move = 1; // a header that belongs to no row
 
         public readonly StateObject Root;
         public string[] Mismatched = Array.Empty<string>(); // as of the last whole state
@@ -380,6 +381,12 @@ namespace Limpet
             bool renumbered = loose.Count > first;
             for (int i = -1, bitmap = -1, head; (head = Count(8 * MaxRows + 3)) != 0;)
             {
+                if (head == Move && f.Kind != FormKind.Map)
+                {
+                    if (f.Kind == FormKind.List) MoveRows(f, rows);
+                    else renumbered |= SpliceOrder(rows);
+                    continue;
+                }
                 i += head >> 2;
                 int what = head & 3;
                 Row row = (uint)i < numbered.Count ? numbered[i] : null;
@@ -402,6 +409,37 @@ namespace Limpet
                 if (loose[i].Number < 0 && rows.ByKey.Remove(loose[i].Key.Key)) Report(rows, rows.OnRemoved, loose[i]);
             loose.RemoveRange(first, loose.Count - first);
             if (f.Kind == FormKind.Keyed) Reorder(rows, renumbered);
+        }
+
+        /// <summary>Reads a move in a list without keys. Its rows stay where they are, and take the values of others.</summary>
+        void MoveRows(Form f, StateCollection rows)
+        {
+            List<Row> items = rows.Items;
+            int n = Count(items.Count), from = Count(items.Count - n), to = Count(items.Count - n);
+            for (int k = 0; k < n; k++)
+            {
+                int i = to > from ? n - 1 - k : k;
+                Row row = items[to + i], source = items[from + i];
+                if (ListMatcher.Same(row.Value, source.Value)) continue;
+                Assign(f.Of, ref row.Value, source.Value);
+                Report(rows, rows.OnChanged, row);
+            }
+        }
+
+        /// <summary>Copies a value without lists or maps into a slot, and reuses the objects that are there.</summary>
+        void Assign(Form f, ref Slot s, in Slot source)
+        {
+            if (source.Kind <= ValueKind.Null) Vacate(ref s, source.Kind);
+            else if (source.Kind != ValueKind.Object) s = source;
+            else
+            {
+                var from = source.Object as StateObject ?? throw Invalid();
+                f = f.Inner;
+                var o = s.Object as StateObject ?? (StateObject)f.Place.Create(f.Kind);
+                if (o.Slots.Length < from.Slots.Length) Array.Resize(ref o.Slots, from.Slots.Length);
+                foreach (Form field in f.Fields) Assign(field, ref o.Slots[field.Slot], from.Slots[field.Slot]);
+                (o.Form, s) = (f, new Slot { Kind = ValueKind.Object, Object = o });
+            }
         }
 
         void Loosen(Row row)
@@ -431,14 +469,21 @@ namespace Limpet
             return row;
         }
 
-        void Reorder(StateCollection rows, bool renumbered)
+        /// <summary>Reads a splice of a keyed list's order, and reports whether it has any rows.</summary>
+        bool SpliceOrder(StateCollection rows)
         {
             int from = Count(rows.Order.Count), gone = Count(rows.Order.Count - from), count = Count(MaxRows);
-            if (gone + count == 0 && !renumbered) return;
+            if (gone + count == 0) return false;
             rows.Order.RemoveRange(from, gone);
             var inserted = new List<int>();
             while (inserted.Count < count) inserted.Add(Count(rows.ByNumber.Count - 1));
             rows.Order.InsertRange(from, inserted);
+            return true;
+        }
+
+        void Reorder(StateCollection rows, bool renumbered)
+        {
+            if (!SpliceOrder(rows) && !renumbered) return;
             var items = new List<Row>(rows.Order.Count);
             foreach (int number in rows.Order) items.Add(rows.ByNumber[number] ?? throw Invalid());
             if (!items.SequenceEqual(rows.Items)) changes++;

@@ -11,6 +11,7 @@ const Row := LimpetRows.Row
 enum { GONE, CHANGED, AGAIN, NEW } # what has happened to a row
 
 const _MAX_ROWS := 1 << 20
+const _MOVE := 1 # a header that belongs to no row
 const _NEXT_AGAIN := 1 << 2 | AGAIN # the next row has the same changed fields
 
 var mismatched := PackedStringArray() # as of the last whole state
@@ -451,6 +452,12 @@ func _rows(f: Form, rows: LimpetRows, loose: Array) -> void:
 		else:
 			head = unsigned()
 		if head < 4:
+			if head == _MOVE and f.kind == Form.LIST:
+				_move(f, rows)
+				continue
+			if head == _MOVE and f.kind == Form.KEYED:
+				renumbered = _splice_order(rows) or renumbered
+				continue
 			if head != 0:
 				fail()
 			break
@@ -507,6 +514,39 @@ func _rows(f: Form, rows: LimpetRows, loose: Array) -> void:
 		_reorder(rows, renumbered)
 
 
+## Reads a move in a list without keys. Its rows stay where they are, and take the values of others.
+func _move(f: Form, rows: LimpetRows) -> void:
+	var items := rows._items
+	var n := count(items.size())
+	var from := count(items.size() - n)
+	var to := count(items.size() - n)
+	var listens := rows.changed.has_connections()
+	var changed: Array[Row] = []
+	for i: int in range(n - 1, -1, -1) if to > from else range(n):
+		var row := items[to + i]
+		var source: Variant = items[from + i].has
+		if listens and not ListMatcher.same(row.has, source):
+			changed.append(row)
+		row.has = _assign(f.of.inner(), row.has, source)
+		row.value = f.of.shown(row.has)
+	_report(rows.changed, changed)
+
+
+## Returns a copy of a value without lists or maps, which reuses the objects of another.
+func _assign(f: Form, had: Variant, source: Variant) -> Variant:
+	if source is LimpetRows:
+		fail()
+		return had
+	if source is not LimpetStruct:
+		return source
+	var x: LimpetStruct = had if had is LimpetStruct else source.get_script().new()
+	x._form = f
+	x._has.resize(source._has.size())
+	for field in f.fields:
+		x._put(field, _assign(field.inner(), _had(x, field), source._has[field.slot]))
+	return x
+
+
 ## Frees the number i of a map or a keyed list, and reads the row that gets it if that is new.
 func _renumber(f: Form, rows: LimpetRows, i: int, what: int, loose: Array) -> void:
 	var numbered := rows._by_number
@@ -545,15 +585,22 @@ func _insert(f: Form, rows: LimpetRows, number: int) -> Row:
 	return row
 
 
-func _reorder(rows: LimpetRows, renumbered: bool) -> void:
+## Reads a splice of a keyed list's order, and returns whether it has any rows.
+func _splice_order(rows: LimpetRows) -> bool:
 	var from := count(rows._order.size())
 	var gone := count(rows._order.size() - from)
 	var inserted: Array[int] = []
 	for i in count(mini(_MAX_ROWS, _end - _at)):
 		inserted.append(unsigned())
-	if failed or gone == 0 and inserted.is_empty() and not renumbered:
-		return
+	if failed or gone == 0 and inserted.is_empty():
+		return false
 	rows._order.assign(rows._order.slice(0, from) + inserted + rows._order.slice(from + gone))
+	return true
+
+
+func _reorder(rows: LimpetRows, renumbered: bool) -> void:
+	if not _splice_order(rows) and not renumbered or failed:
+		return
 	var items: Array[Row] = []
 	for number in rows._order:
 		if number >= rows._by_number.size() or not rows._by_number[number]:
