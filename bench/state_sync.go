@@ -24,6 +24,7 @@ type sharedRun struct {
 }
 
 func sharedCommand(r *runner, f *flags) action {
+	only := f.only("parts", []string{"encode", "large", "decode", "servers"})
 	return r.scenarioFlags(f, "crowd", nil, func(ctx context.Context, o scenarioOptions) (err error) {
 		s := &sharedRun{runner: r, plan: o.plan, npm: filepath.Join(r.programs, "schema")}
 		if s.top, err = system.Module(ctx); err != nil {
@@ -34,9 +35,16 @@ func sharedCommand(r *runner, f *flags) action {
 			return err
 		}
 		s.schema = "schema " + version
+		parts := map[string][]action{
+			"encode": {s.encode}, "large": {s.large}, "decode": {s.decode}, "servers": {s.scenarios, s.slowClient},
+		}
+		var steps []action
+		for _, name := range only() {
+			steps = append(steps, parts[name]...)
+		}
 		return r.eachRound(func(round int) error {
 			s.round = round
-			return inOrder(ctx, s.encode, s.decode, s.scenarios, s.slowClient)
+			return inOrder(ctx, steps...)
 		})
 	})
 }
@@ -58,6 +66,28 @@ func (s *sharedRun) encode(ctx context.Context) error {
 	s.add("host, 1,000 at rest: us", rest.US)
 	s.add("- bytes and allocations", rest.Bytes+rest.Allocs)
 	s.add("bytes of the frame for a move on the sample board", float64(move))
+	return nil
+}
+
+// large measures the host's encoder with many rows, of which few change.
+func (s *sharedRun) large(ctx context.Context) error {
+	const rows, ticks = 5000, 500
+	for _, c := range []struct {
+		work, about string
+		own         func() (sharing.Cost, error)
+	}{
+		{"farms", "10 of 5,000 rows with a list and a map change", func() (sharing.Cost, error) { return sharing.Farms(rows, ticks) }},
+		{"lines", "10 of 5,000 plain rows change", func() (sharing.Cost, error) { return sharing.Lines(rows, ticks, false) }},
+		{"scroll", "a list of 5,000 scrolls by 10", func() (sharing.Cost, error) { return sharing.Lines(rows, ticks, true) }},
+	} {
+		own, err := c.own()
+		other, errOther := sharing.Schema(ctx, s.npm, c.work, rows, 0, ticks)
+		if err := errors.Join(err, errOther); err != nil {
+			return err
+		}
+		s.add("host, "+c.about+": us of CPU per tick", own.US).by(s.schema, other.US)
+		s.add("host, "+c.about+": bytes", own.Bytes).by(s.schema, other.Bytes)
+	}
 	return nil
 }
 

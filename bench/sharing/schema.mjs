@@ -1,4 +1,4 @@
-// The work of world.go with @colyseus/schema: node schema.mjs WORK ENTITIES CLIENTS TICKS prints
+// The work of world.go and large.go with @colyseus/schema: node schema.mjs WORK ENTITIES CLIENTS TICKS prints
 // what a tick costs.
 import { schema, t, Decoder, Encoder, StateView } from '@colyseus/schema';
 
@@ -21,10 +21,23 @@ const Row = schema({ a: t.float32(), b: t.float32(), c: t.float32(), d: t.float3
 const Seen = schema({ entities: t.map(Entity) }, 'Seen');
 const Near = schema({ entities: t.map(Entity).view() }, 'Near');
 const Table = schema({ entities: t.map(Row) }, 'Table');
+const Farm = schema({ name: t.string(), gold: t.number(), crops: t.array('number'), store: t.map('number') }, 'Farm');
+const Line = schema({ text: t.string(), n: t.number() }, 'Line');
+const Farms = schema({ farms: t.map(Farm) }, 'Farms');
+const Lines = schema({ lines: t.array(Line) }, 'Lines');
 
 Encoder.BUFFER_SIZE = 1 << 20; // it grows, but says so
-const state = new { moving: Seen, near: Near, decode: Table }[work](), all = [];
-for (let i = 0; i < entities; i++) {
+const state = new { moving: Seen, near: Near, decode: Table, farms: Farms, lines: Lines, scroll: Lines }[work](), all = [];
+const line = (n) => new Line().assign({ text: `line ${n}`, n });
+for (let i = 0; state.lines && i < entities; i++) state.lines.push(line(i));
+for (let i = 0; state.farms && i < entities; i++) {
+  const f = new Farm().assign({ name: `farm ${i}`, gold: i });
+  f.crops.push(1, 2, 3, 4);
+  ['rye', 'oats', 'hay'].forEach((crop, n) => f.store.set(crop, n + 1));
+  state.farms.set(String(i), f);
+  all.push(f);
+}
+for (let i = 0; state.entities && i < entities; i++) {
   const e = work === 'decode'
     ? new Row().assign({ a: 4000 * draw(), b: 4000 * draw(), c: 4000 * draw(), d: 4000 * draw() })
     : new Entity().assign({ x: 4000 * draw(), y: 4000 * draw(), vx: 0, vy: 0, angle: 0, health: 100, name: `bot ${i}`, step: 0 });
@@ -77,14 +90,35 @@ if (work === 'decode') {
   }
 }
 
+const encode = () => {
+  const { length } = encoder.encode();
+  encoder.discardChanges();
+  return length;
+};
+
+/** Returns a tick that makes ten changes. */
+const changing = (change) => () => {
+  for (let i = 0; i < 10; i++) change(Math.floor(draw() * entities));
+  return encode();
+};
+
 let turn = 0;
 const tick = {
   moving() {
     move();
-    const { length } = encoder.encode();
-    encoder.discardChanges();
-    return length;
+    return encode();
   },
+  farms: changing((i) => {
+    const f = all[i];
+    f.gold++;
+    f.crops[1]++;
+    f.store.set('rye', f.store.get('rye') + 1);
+  }),
+  lines: changing((i) => state.lines[i].n++),
+  scroll: changing(() => {
+    state.lines.push(line(entities + turn++));
+    state.lines.shift();
+  }),
   near() {
     move();
     views.forEach(look);

@@ -110,7 +110,9 @@ func shadow(view any) (*statesync.Shadow, error) {
 	if err != nil {
 		return nil, err
 	}
-	return statesync.NewShadow(p, nil), nil
+	s := statesync.NewShadow(p, nil)
+	s.AllowMoves(true)
+	return s, nil
 }
 
 // All is a tick in which all see n entities, which move or rest.
