@@ -26,6 +26,11 @@ func TestMapsWithinRows(t *testing.T) {
 
 // editMaps checks that a row is reported if its map prints differently, and is not reported if nothing has touched it.
 func editMaps[K comparable, V any](t *testing.T, keys int, key func(int) K, value func(int) V) {
+	const groupSizeAt = 80 // in the runtime's abi.MapType
+	of := reflect.TypeFor[map[K]V]()
+	if got, want := groupType(of).Size(), *(*uintptr)(unsafe.Add(reflect.ValueOf(of).UnsafePointer(), groupSizeAt)); got != want {
+		t.Fatalf("%v: a group has %d bytes, want %d", of, got, want)
+	}
 	seed := rand.Uint64()
 	rng := rand.New(rand.NewPCG(seed, 0))
 	rows := []map[K]V{{}, {}}
