@@ -63,7 +63,7 @@ var only = map[string][]string{
 		"rooms/internal/deadline", "rooms/internal/panics", "rooms/internal/task", "rooms/internal/admit", "rooms/internal/spectate",
 		"rooms/internal/share", "rooms/internal/transfer", "rooms/internal/stay", "rooms/internal/effect", "rooms/internal/result",
 		"rooms/internal/cooldown", "rooms/internal/outage", "rooms/internal/backlog", "rooms/internal/gamedata", "internal/cluster/rollcall",
-		"rooms/internal/failed", "rooms/internal/compat", "wire", "internal/peer", "internal/state/document", "internal/state/statesync", "internal/sys/recent",
+		"rooms/internal/failed", "rooms/internal/compat", "wire", "internal/peer", "internal/state/document", "internal/state/mirror", "internal/state/statesync", "internal/sys/recent",
 		"rooms/internal/maker", "rooms/internal/mistake", "internal/sys/prefetch", "internal/userroom", "internal/reason", otherModules,
 	},
 	"rooms/internal/maker":    {"rooms", "rooms/internal/route", "wire"},
@@ -74,7 +74,7 @@ var only = map[string][]string{
 	"rooms/internal/task":     {"rooms", "rooms/internal/commit", "rooms/internal/codec", "rooms/internal/deadline", "rooms/internal/redact", "rooms/internal/stream", "wire"},
 	"rooms/internal/admit":    {"rooms", "rooms/internal/compat", "rooms/internal/gamedata", "rooms/internal/route", "rooms/internal/mail", "rooms/internal/panics", "rooms/internal/redact", "rooms/internal/stream", "wire", "internal/peer", "internal/sys/recent"},
 	"rooms/internal/spectate": {"rooms", "rooms/internal/deadline", "rooms/internal/stream", "wire", "internal/peer", "internal/state/statesync", "internal/sys/recent"},
-	"rooms/internal/share":    {"rooms", "rooms/internal/deadline", "rooms/internal/panics", "rooms/internal/stream", "wire", "internal/peer", "internal/state/statesync", "internal/sys/prefetch"},
+	"rooms/internal/share":    {"rooms", "rooms/internal/deadline", "rooms/internal/panics", "rooms/internal/stream", "wire", "internal/peer", "internal/state/mirror", "internal/state/statesync", "internal/sys/prefetch"},
 	"rooms/internal/transfer": {
 		"rooms", "rooms/internal/codec", "rooms/internal/commit", "rooms/internal/deadline", "rooms/internal/mail", "rooms/internal/stream",
 		"rooms/internal/compat", "rooms/internal/route", "rooms/internal/stay", "wire", "internal/peer", "internal/sys/recent", "internal/userroom",

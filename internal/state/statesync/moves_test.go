@@ -141,16 +141,16 @@ func TestLongListsSendWhatHasChanged(t *testing.T) {
 
 // A move can copy a long row without sending it, while that also stays where it was.
 func TestMovesKeepToTheSizeLimit(t *testing.T) {
-	v := &struct{ Rows []string }{}
+	v := &struct{ Rows []logLine }{}
 	for i := range 100 {
-		v.Rows = append(v.Rows, fmt.Sprint("row ", i))
+		v.Rows = append(v.Rows, logLine{Text: fmt.Sprint("row ", i)})
 	}
 	long := strings.Repeat("x", MaxAll*2/3)
-	v.Rows[99] = long
+	v.Rows[99].Text = long
 	s := NewShadow(planOfValue(t, v), nil)
 	s.AllowMoves(true)
 	compare(t, s, v)
-	v.Rows = append(v.Rows[2:], "new", long)
+	v.Rows = append(v.Rows[2:], logLine{}, logLine{Text: long, N: 1})
 	if compare(t, s, v); len(s.Whole()) > MaxAll {
 		t.Errorf("the state has %d bytes", len(s.Whole()))
 	}
