@@ -78,7 +78,7 @@ func (q *queue) ready(r rooms.Room) ([]matching.Group, [][]player) {
 			continue
 		}
 		size := max(p.PartySize, 1)
-		if p.PartyHere < p.PartySize && now.Sub(cmp.Or(p.PartySince, p.Since)) >= q.partyWait {
+		if isIncomplete := p.Party != "" && p.PartyHere < p.PartySize; isIncomplete && now.Sub(cmp.Or(p.PartySince, p.Since)) >= q.partyWait {
 			size = p.PartyHere
 		}
 		at, reserved := parties[p.Party]

@@ -397,3 +397,14 @@ func TestSeatHasThePartyAndTheData(t *testing.T) {
 		t.Errorf("the seats are %+v", seats)
 	}
 }
+
+// A game may give a lone player a PartySize of 1, and no Party.
+func TestLonePlayerWithAPartySizeMayWaitLong(t *testing.T) {
+	w := newWorld(t, matchmaking.Config{})
+	ann := w.Join("ranked/main", "ann", matchmaking.Ticket{PartySize: 1})
+	w.Advance(10 * time.Minute)
+	w.Join("ranked/main", "bob", matchmaking.Ticket{})
+	if w.Advance(5 * time.Second); !strings.HasPrefix(ann.Room().ID(), "arena/") {
+		t.Errorf("ann is in %s", ann.Room().ID())
+	}
+}
