@@ -42,6 +42,13 @@ func (r *runner) startClusterOf(ctx context.Context, name, kinds string, cfg clu
 	return c, nil
 }
 
+// buildCLI builds the limpet command, and returns its path.
+func (r *runner) buildCLI(ctx context.Context) (string, error) {
+	path := filepath.Join(r.programs, "limpet-cli")
+	_, err := cluster.Output(ctx, ".", "go", "build", "-o", path, "github.com/limpet-games/limpet/cmd/limpet")
+	return path, err
+}
+
 // join connects players to a cluster. They stay until it stops.
 func (r *runner) join(ctx context.Context, c *cluster.Cluster, cfg load.Config) (*load.Fleet, error) {
 	cfg.URLs = c.URLs()

@@ -40,10 +40,10 @@ func dataCommand(r *runner, f *flags) action {
 	var count int
 	f.intVar(&count, "rooms", 1_000_000, 100, "stored profiles")
 	return func(ctx context.Context) (err error) {
-		m, dir := &dataRun{runner: r, cli: filepath.Join(r.programs, "limpet-cli")}, filepath.Join(r.dir, "profiles")
+		m, dir := &dataRun{runner: r}, filepath.Join(r.dir, "profiles")
 		m.trips.sent = map[*load.Player][]time.Time{}
-		if out, err := exec.CommandContext(ctx, "go", "build", "-o", m.cli, "github.com/limpet-games/limpet/cmd/limpet").CombinedOutput(); err != nil {
-			return fmt.Errorf("build limpet: %w: %s", err, out)
+		if m.cli, err = r.buildCLI(ctx); err != nil {
+			return err
 		}
 		m.cluster, err = r.startCluster(ctx, "profiles", cluster.Config{Hosts: 1, Gateways: 1, Data: dir, Host: []string{"--log-level", "warn"}})
 		if err != nil {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -25,6 +26,7 @@ import (
 const (
 	fewRooms, fewPlayers = 20, 1000
 	callsPerFeature      = 100
+	timePerFeature       = time.Second // if that ends first
 	// featurePause keeps a call from sharing the writes of the one before it.
 	featurePause   = 3 * time.Millisecond
 	joiners, joins = 200, 4000
@@ -33,6 +35,7 @@ const (
 // featureRun is a host on SQLite and a gateway, with default settings, and a player at a table and at the leaderboard.
 type featureRun struct {
 	boardRun
+	cli          string
 	rooms        int
 	watched      int // spectators so far
 	table, board *client.Room
@@ -48,11 +51,15 @@ func featuresCommand(r *runner, f *flags) action {
 	large, small := &featureRun{boardRun: boardRun{runner: r}}, &featureRun{boardRun: boardRun{runner: r, players: fewPlayers}, rooms: fewRooms}
 	f.intVar(&large.rooms, "rooms", 5000, joins/joinsPerTable, "live rooms; the baseline has 20")
 	f.rangeVar(&large.players, "players", 100_000, fewPlayers, 1_100_000, "players on the leaderboard; the baseline has 1,000")
-	return func(ctx context.Context) error {
+	return func(ctx context.Context) (err error) {
+		if small.cli, err = r.buildCLI(ctx); err != nil {
+			return err
+		}
+		large.cli = small.cli
 		if err := inOrder(ctx, small.start, large.start); err != nil {
 			return err
 		}
-		err := r.eachRound(func(int) error {
+		err = r.eachRound(func(int) error {
 			return inOrder(ctx, small.compareWithRequest, large.compareWithRequest,
 				func(ctx context.Context) error { return large.compareSizes(ctx, small) })
 		})
@@ -79,8 +86,11 @@ func (f *featureRun) start(ctx context.Context) (err error) {
 			return err
 		}
 		defer c.Close()
-		_, err = c.Join(ctx, wire.ModeJoinOrCreate, "table", fmt.Sprint(n), nil)
-		return err
+		room, err := c.Join(ctx, wire.ModeJoinOrCreate, "table", fmt.Sprint(n), nil)
+		if err != nil {
+			return err
+		}
+		return room.Leave(ctx) // or its seat would expire during the measurement
 	})
 	if err != nil {
 		return err
@@ -124,7 +134,7 @@ func (f *featureRun) measure(ctx context.Context, call feature) (c featureCost, 
 	host := pid(f.cluster.Hosts[0].Pid())
 	used, written := measureCPU([]pid{host, pid(f.cluster.Gateways[0].Pid())}), host.field("io", "write_bytes:")
 	var took []time.Duration
-	for range callsPerFeature {
+	for end := time.Now().Add(timePerFeature); len(took) < callsPerFeature && time.Now().Before(end); {
 		began := time.Now()
 		err := call(f, ctx)
 		took = append(took, time.Since(began))
@@ -134,7 +144,8 @@ func (f *featureRun) measure(ctx context.Context, call feature) (c featureCost, 
 	}
 	cpu, err := used()
 	written = host.field("io", "write_bytes:") - written
-	return featureCost{ms(percentile(took, 50)), ms(cpu[0]) / callsPerFeature, float64(written) / 1024 / callsPerFeature}, err
+	calls := float64(len(took))
+	return featureCost{ms(percentile(took, 50)), ms(cpu[0]) / calls, float64(written) / 1024 / calls}, err
 }
 
 // compareWithRequest compares the features that involve other rooms or the store with a request that changes its room.
@@ -170,6 +181,9 @@ func (f *featureRun) compareSizes(ctx context.Context, small *featureRun) error 
 		{"the cluster with 20 rooms", get("/v1/cluster?rooms=20")}, {"a room", get("/v1/room?room=table/own")},
 		{"a player", get("/v1/player?user=nobody")}, {"the history", get("/v1/history?room=table/own")},
 		{"the fleet", get("/v1/fleet")}, {"the leaderboards", get("/v1/leaderboards")}, {"metrics", (*featureRun).scrape},
+		{"limpet ps", limpet("ps")}, {"limpet room", limpet("room", "table/own")}, {"limpet query", limpet("query", "count by kind")},
+		{"limpet saved, of one room", limpet("saved", "table/own")}, {"limpet data export, of one room", limpet("data", "export", "table/own")},
+		{"limpet data changes", limpet("data", "changes")}, {"limpet data set and undo", (*featureRun).editAndUndo},
 	} {
 		base, errBase := small.measure(ctx, row.call)
 		c, err := f.measure(ctx, row.call)
@@ -266,4 +280,20 @@ func (f *featureRun) scrape(ctx context.Context) error {
 // get returns a request to the host's admin or backend API.
 func get(path string) feature {
 	return func(f *featureRun, ctx context.Context) error { return f.cluster.Hosts[0].Admin(ctx, path, nil, nil) }
+}
+
+// limpet returns a run of the command.
+func limpet(args ...string) feature {
+	return func(f *featureRun, ctx context.Context) error {
+		_, err := cluster.Output(ctx, ".", slices.Concat([]string{f.cli}, args, []string{"--ops", f.cluster.Hosts[0].Ops("")})...)
+		return err
+	}
+}
+
+// editAndUndo changes a room, and restores it from its copy.
+func (f *featureRun) editAndUndo(ctx context.Context) error {
+	if err := limpet("data", "set", "table/1", "Moves", "7", "--yes")(f, ctx); err != nil {
+		return err
+	}
+	return limpet("data", "undo", "table/1", "--yes")(f, ctx)
 }

@@ -58,7 +58,7 @@ var commands = []command{
 	{"data", 3, dataCommand, "measures exports, searches and deletions among a million stored profiles"},
 	{"accounts", 3, accountsCommand, "compares a sign-in among a million stored accounts with one among a thousand"},
 	{"matchmaking", 5, matchmakingCommand, "measures one pass of the matchmaking queue"},
-	{"features", 3, featuresCommand, "compares ranks, scores, tasks and bans with a request, and lists and reports among 5,000 rooms with those among 20"},
+	{"features", 3, featuresCommand, "compares ranks, scores, tasks and bans with a request, and lists, reports and commands among 5,000 rooms with those among 20"},
 	{"leaderboard", 3, leaderboardCommand, "measures scores and ranks on a leaderboard of a million players (needs Redis)"},
 	{"latency", 5, latencyCommand, "measures the latency that a journal adds to an input (needs Redis)"},
 	{"ticks", 5, ticksCommand, "measures the tick lag that checkpoints cause (needs Redis)"},
