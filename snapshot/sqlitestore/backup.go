@@ -14,6 +14,7 @@ import (
 	sqlite3 "modernc.org/sqlite/lib"
 
 	"github.com/limpet-games/limpet/internal/storedump"
+	"github.com/limpet-games/limpet/internal/sys/logfile"
 )
 
 // Backup writes the store in dir, as it is at one instant, to a new file that only its owner can read. Hosts may keep
@@ -101,8 +102,8 @@ func install(ctx context.Context, temp, path string) (kept string, err error) {
 	return kept, nil
 }
 
-// keep gives a database a second name, which it returns, or "" if there is no database. It moves the write-ahead log
-// there, because SQLite would apply that to the next database at path, and corrupt it.
+// keep gives a database a second name, which it returns, or "" if there is no database. It moves the logs there, and
+// the write-ahead log, because SQLite would apply that to the next database at path, and corrupt it.
 func keep(path string) (kept string, err error) {
 	name := path + ".replaced-" + time.Now().UTC().Format("20060102-150405.000")
 	if err := linkNew(path, name); err == nil {
@@ -110,12 +111,25 @@ func keep(path string) (kept string, err error) {
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		return "", err
 	}
-	for _, suffix := range []string{"-wal", "-shm", "-journal"} {
+	suffixes, err := logSuffixes(path)
+	if err != nil {
+		return "", err
+	}
+	for _, suffix := range append(suffixes, "-wal", "-shm", "-journal") {
 		if err := os.Rename(path+suffix, name+suffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return "", err
 		}
 	}
 	return kept, nil
+}
+
+// logSuffixes returns what follows the path of a database in those of its logs' files.
+func logSuffixes(database string) (suffixes []string, err error) {
+	files, err := logfile.List(database + logSuffix)
+	for _, f := range files {
+		suffixes = append(suffixes, strings.TrimPrefix(f.Path(), database))
+	}
+	return suffixes, err
 }
 
 // linkNew gives a file a name that must not exist. On file systems without hard links, the file loses its old name.
@@ -130,7 +144,7 @@ func linkNew(old, name string) error {
 }
 
 // A copier copies a database to an empty file, as a store of its own, and reports damage to found.
-type copier func(ctx context.Context, database, file string, found *damageLog) error
+type copier func(ctx context.Context, database, file string, logs *logCut, found *damageLog) error
 
 // duplicate writes a synced copy of a database to a temporary file in dir, and returns its path.
 func duplicate(ctx context.Context, database, dir string, found *damageLog, write copier) (_ string, err error) {
@@ -150,23 +164,29 @@ func duplicate(ctx context.Context, database, dir string, found *damageLog, writ
 			_ = os.Remove(f.Name() + "-journal")
 		}
 	}()
-	if err := write(ctx, database, f.Name(), found); err != nil {
+	err = atOneInstant(ctx, database, func(logs *logCut) error {
+		if err := f.Truncate(0); err != nil {
+			return err
+		}
+		return write(ctx, database, f.Name(), logs, found)
+	})
+	if err != nil {
 		return "", err
 	}
 	return f.Name(), f.Sync()
 }
 
 // copyBackup is a copier that fails on damaged pages. Hosts find and report the damage of single rooms.
-func copyBackup(ctx context.Context, database, file string, _ *damageLog) error {
+func copyBackup(ctx context.Context, database, file string, logs *logCut, _ *damageLog) error {
 	if err := vacuum(ctx, database, file); err != nil {
 		return err
 	}
-	return detach(ctx, file)
+	return detach(ctx, file, logs)
 }
 
 // copyReadable is a copier that takes all that is readable.
-func copyReadable(ctx context.Context, database, file string, found *damageLog) error {
-	finish := func(tx *conn) error { return settle(tx, found) }
+func copyReadable(ctx context.Context, database, file string, logs *logCut, found *damageLog) error {
+	finish := func(tx *conn) error { return settle(tx, logs, found) }
 	if found.err() == nil {
 		err := vacuum(ctx, database, file)
 		if err == nil {
@@ -200,20 +220,20 @@ func vacuum(ctx context.Context, database, file string) error {
 }
 
 // detach checks a copy of a database, and makes it a store of its own, which no process has used.
-func detach(ctx context.Context, path string) error {
+func detach(ctx context.Context, path string, logs *logCut) error {
 	return detachAfter(ctx, path, func(tx *conn) error {
 		if err := createTables(tx, true); err != nil {
 			return err
 		}
 		found := new(damageLog)
-		if err := applyAll(tx, found); err != nil {
+		if err := applyAll(tx, logs, found); err != nil {
 			return err
 		}
 		return found.err()
 	})
 }
 
-// detachAfter is like detach, with a function that applies the spools.
+// detachAfter is like detach, with a function that applies the logs and spools.
 func detachAfter(ctx context.Context, path string, apply func(*conn) error) error {
 	return inTransaction(ctx, path, privateFile, func(tx *conn) error {
 		if err := check(tx, "PRAGMA integrity_check(1)"); err != nil {

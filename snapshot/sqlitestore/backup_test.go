@@ -206,7 +206,7 @@ func TestExportKnowsTheSchema(t *testing.T) {
 	s := mustOpen(t, dir)
 	var columns int
 	must(t, s.read.QueryRowContext(ctx, "SELECT count(*) FROM sqlite_schema t, pragma_table_info(t.name) WHERE t.type = 'table'").Scan(&columns))
-	if columns != 66 {
+	if columns != 74 {
 		t.Errorf("the schema has %d columns", columns)
 	}
 	_, err := s.write.ExecContext(ctx, "CREATE TABLE _litestream_seq (id); CREATE TABLE novel (id)")

@@ -22,6 +22,7 @@ import (
 // Changes belong to numbered rounds. A ChangeLog is not safe for concurrent use, but several may be open.
 type ChangeLog struct {
 	conn    *conn
+	path    string // of the database
 	catalog catalog
 	id      string
 	note    []byte
@@ -61,7 +62,7 @@ func connectLog(dir string) (*ChangeLog, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &ChangeLog{conn: c}, nil
+	return &ChangeLog{conn: c, path: path}, nil
 }
 
 func (l *ChangeLog) attach(ctx context.Context) error {

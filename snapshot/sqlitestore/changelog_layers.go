@@ -28,7 +28,7 @@ type unit struct {
 type layerWriter struct {
 	conn    *conn
 	layout  layout
-	drafts  map[wire.RoomID]*draft // nil if the layer ignores the spool
+	drafts  map[wire.RoomID]*draft // nil if the layer ignores logs and spools
 	out     *cbor.Encoder
 	raw     io.Writer // below out
 	damaged []string
@@ -58,35 +58,49 @@ var errSchemaChanged = errors.New("the store's schema has just changed")
 // WriteSince writes a layer with everything that has changed after a round, as it is at one instant, which it returns. It
 // omits and names what is damaged. It holds a read transaction, so out should not be slow.
 func (l *ChangeLog) WriteSince(ctx context.Context, round int64, out io.Writer) (at time.Time, damaged []string, err error) {
-	w := l.newLayer(out)
-	err = l.view(ctx, func() error {
-		at = time.Now()
-		if now, err := readFingerprint(l.conn); err != nil {
-			return err
-		} else if now != l.catalog.fingerprint {
-			return errSchemaChanged
-		}
-		if err := w.out.Encode(l.catalog); err != nil {
-			return err
-		}
-		for _, t := range l.catalog.copied {
-			if err := w.writeChanged(t, round); err != nil {
-				return err
-			}
-		}
-		return nil
+	var w *layerWriter
+	err = atOneInstant(ctx, l.path, func(logs *logCut) error {
+		w = l.newLayer(out)
+		return l.view(ctx, func() error {
+			at = time.Now()
+			return l.writeSince(w, logs, round)
+		})
 	})
-	return at, w.damaged, err
+	if err != nil {
+		return at, nil, err
+	}
+	return at, w.damaged, nil
+}
+
+// writeSince writes nothing before it has read the logs.
+func (l *ChangeLog) writeSince(w *layerWriter, logs *logCut, round int64) error {
+	if now, err := readFingerprint(l.conn); err != nil {
+		return err
+	} else if now != l.catalog.fingerprint {
+		return errSchemaChanged
+	}
+	if err := w.readDrafts(logs); err != nil {
+		return err
+	}
+	if err := w.out.Encode(l.catalog); err != nil {
+		return err
+	}
+	for _, t := range l.catalog.copied {
+		if err := w.writeChanged(t, round); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // writeChanged writes the units of a table that have changed after a round.
 func (w *layerWriter) writeChanged(t copiedTable, round int64) error {
 	selectKeys := "SELECT key1, key2 FROM _backup_change WHERE tab = ? AND round > ?"
-	if t.name == "room" { // spooled writes change no rows of the room
-		selectKeys += " UNION SELECT name, 0 FROM spooled ORDER BY 1, 2"
-		if err := w.readSpool(); err != nil {
-			return err
+	if t.name == "room" { // logged and spooled writes change no rows of the room
+		if w.layout >= withLogs {
+			selectKeys += " UNION SELECT name, 0 FROM _logged"
 		}
+		selectKeys += " UNION SELECT name, 0 FROM spooled ORDER BY 1, 2"
 	}
 	selectUnit := fmt.Sprintf("SELECT * FROM %s WHERE (%s) = (%s)", identifiers(t.name), identifiers(t.key...), parameters(len(t.key)))
 	keys := w.conn.Query(selectKeys, t.name, round)

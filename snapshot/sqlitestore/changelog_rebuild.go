@@ -43,7 +43,7 @@ func rebuild(ctx context.Context, dir string, n int, read func(int, func(io.Read
 	if err := errors.Join(b.fill(ctx, n, read), c.Close()); err != nil {
 		return err
 	}
-	if err := detach(ctx, file.Name()); err != nil {
+	if err := atOneInstant(ctx, file.Name(), func(none *logCut) error { return detach(ctx, file.Name(), none) }); err != nil {
 		return err
 	}
 	if err := file.Sync(); err != nil {
@@ -102,7 +102,7 @@ func (b *rebuilder) addLayer(ctx context.Context, layer int, in *cbor.Decoder) e
 		if err != nil {
 			return err
 		}
-		if b.newest[string(key)] > layer {
+		if b.newest[string(key)] > layer || !isCopied(u.Table) {
 			continue
 		}
 		if layer > 0 {

@@ -9,10 +9,28 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// readSpool reads the drafts of all writers. The rooms of a damaged spool have none.
-func (w *layerWriter) readSpool() error {
+// readDrafts reads the drafts of all logs and spools. The rooms of an unreadable one have none.
+func (w *layerWriter) readDrafts(logs *logCut) error {
 	defer w.conn.OnProgress(func() bool { return w.yield() == nil })()
 	w.drafts = map[wire.RoomID]*draft{}
+	add := func(drafts map[int64]*draft, err error) error {
+		if isDamage(err) {
+			return nil
+		}
+		for _, d := range drafts {
+			w.drafts[d.claim.Room] = d
+		}
+		return err
+	}
+	if w.layout >= withLogs {
+		found := new(damageLog)
+		if err := add(logs.drafts(w.conn, found)); err != nil {
+			return err
+		}
+		if found.inTable("_log") {
+			w.report("table _log")
+		}
+	}
 	writers := w.conn.Query("SELECT id FROM spool_writer")
 	defer writers.Close()
 	for writers.Next() {
@@ -20,28 +38,21 @@ func (w *layerWriter) readSpool() error {
 		if err := writers.Scan(&writer); err != nil {
 			return err
 		}
-		drafts, err := readDrafts(w.conn, writer)
-		if isDamage(err) {
-			continue
-		}
-		if err != nil {
+		if err := add(spooledDrafts(w.conn, new(damageLog), ofWriter, writer)); err != nil {
 			return err
-		}
-		for _, d := range drafts {
-			w.drafts[d.claim.Room] = d
 		}
 	}
 	return writers.Err()
 }
 
-// completeRoom verifies the unit of a room, and adds the journal and the spooled writes to it.
+// completeRoom verifies the unit of a room, and adds the journal and the writes that its rows lack to it.
 func (w *layerWriter) completeRoom(t copiedTable, u *unit) error {
 	r, err := w.layout.readRoom(w.conn, wire.RoomID(u.String()))
 	if err != nil || len(u.Rows) == 0 {
 		return err
 	}
 	d := &draft{journal: snapshot.Journal{Base: r.journal.Last()}}
-	if r.spooled && w.drafts != nil {
+	if (r.logged || r.spooled) && w.drafts != nil {
 		d = w.drafts[r.name]
 	}
 	if d == nil || d.rewound || r.rewound {

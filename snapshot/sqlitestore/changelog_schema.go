@@ -26,10 +26,11 @@ type catalog struct {
 	Tables  []string // statements
 	Others  []string // statements for indexes, views and triggers
 
-	layout      layout
-	copied      []copiedTable
-	hasLog      bool
-	fingerprint string // of the store's ID and whole schema, with the triggers of the log
+	layout       layout
+	copied       []copiedTable
+	hasLog       bool
+	ofRelease013 bool   // that log must make way for a new one
+	fingerprint  string // of the store's ID and whole schema, with the triggers of the log
 }
 
 // copiedTable is a table whose rows are copied in units.
@@ -43,10 +44,10 @@ type copiedTable struct {
 // partsOfRoom are the tables whose changes count as changes of the room in their column "name".
 var partsOfRoom = []string{"journal", "spooled"}
 
-// isCopied reports whether a table has units of its own. Layers have no spool: they hold rooms as if it were applied.
+// isCopied reports whether a table has units of its own. Layers hold rooms as if logs and spools were applied.
 // Hosts derive the witnesses again.
 func isCopied(table string) bool {
-	return table != "journal" && table != "_witness" && !strings.HasPrefix(table, "spool")
+	return !slices.Contains([]string{"journal", "_witness", "_log", "_logged"}, table) && !strings.HasPrefix(table, "spool")
 }
 
 func readCatalog(c *conn) (l catalog, err error) {
@@ -72,6 +73,7 @@ func readCatalog(c *conn) (l catalog, err error) {
 		switch {
 		case strings.HasPrefix(name, "_backup"):
 			l.hasLog = l.hasLog || name == "_backup_state"
+			l.ofRelease013 = l.ofRelease013 || name == triggerOfRelease013
 			continue
 		case kind != "table":
 			l.Others = append(l.Others, statement)
@@ -90,16 +92,16 @@ func readCatalog(c *conn) (l catalog, err error) {
 }
 
 func readFingerprint(c *conn) (string, error) {
-	texts, err := selectTexts(c, "SELECT value FROM mark UNION SELECT sql FROM sqlite_schema WHERE name NOT GLOB 'sqlite_*' ORDER BY 1")
+	texts, err := column[string](c, "SELECT value FROM mark UNION SELECT sql FROM sqlite_schema WHERE name NOT GLOB 'sqlite_*' ORDER BY 1")
 	return fmt.Sprintf("%x", sha256.Sum256([]byte(strings.Join(texts, ";")))), err
 }
 
 func readCopiedTable(c *conn, name string) (t copiedTable, err error) {
 	t.name = name
-	if t.columns, err = selectTexts(c, "SELECT name FROM pragma_table_info(?) ORDER BY cid", name); err != nil {
+	if t.columns, err = column[string](c, "SELECT name FROM pragma_table_info(?) ORDER BY cid", name); err != nil {
 		return t, err
 	}
-	primary, err := selectTexts(c, "SELECT name FROM pragma_table_info(?) WHERE pk > 0 ORDER BY pk", name)
+	primary, err := column[string](c, "SELECT name FROM pragma_table_info(?) WHERE pk > 0 ORDER BY pk", name)
 	if err != nil {
 		return t, err
 	}
@@ -113,19 +115,6 @@ func readCopiedTable(c *conn, name string) (t copiedTable, err error) {
 		t.order = primary
 	}
 	return t, err
-}
-
-func selectTexts(c *conn, query string, args ...any) (texts []string, err error) {
-	rows := c.Query(query, args...)
-	defer rows.Close()
-	for rows.Next() {
-		var text string
-		if err := rows.Scan(&text); err != nil {
-			return nil, err
-		}
-		texts = append(texts, text)
-	}
-	return texts, rows.Err()
 }
 
 // identifiers returns names as a list in SQL.
@@ -144,7 +133,7 @@ const maxChanges = 2_000_000
 
 // readState reads the log's ID and note, and reports whether the log is intact and has seen every change since it began.
 func (l *ChangeLog) readState() (valid bool, err error) {
-	if !l.catalog.hasLog {
+	if !l.catalog.hasLog || l.catalog.ofRelease013 {
 		return false, nil
 	}
 	err = l.conn.QueryRow("SELECT id, note FROM _backup_state WHERE fingerprint = ?", l.catalog.fingerprint).Scan(&l.id, &l.note)
@@ -206,12 +195,12 @@ func (l *ChangeLog) remove(ctx context.Context) error {
 
 func (l *ChangeLog) removeWith(ctx context.Context, removeTable string) error {
 	return l.update(ctx, func() error {
-		triggers, err := selectTexts(l.conn, `SELECT format('DROP TRIGGER "%w"', name) FROM sqlite_schema
+		triggers, err := column[string](l.conn, `SELECT format('DROP TRIGGER "%w"', name) FROM sqlite_schema
 			WHERE type = 'trigger' AND name GLOB '_backup_*'`)
 		if err != nil {
 			return err
 		}
-		tables, err := selectTexts(l.conn, "SELECT name FROM sqlite_schema WHERE name IN ('_backup_state', '_backup_round', '_backup_change')")
+		tables, err := column[string](l.conn, "SELECT name FROM sqlite_schema WHERE name IN ('_backup_state', '_backup_round', '_backup_change')")
 		if err != nil {
 			return err
 		}

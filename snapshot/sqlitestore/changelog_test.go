@@ -63,7 +63,7 @@ func TestLayersEqualABackupOfTheirInstant(t *testing.T) {
 		t.Log("seed", seed)
 		for file, dir := range dirs {
 			for process := range 2 {
-				w.stores[file][process] = openSpooling(t, dir)
+				w.stores[file][process] = openLogging(t, dir)
 				defer func() { must(t, w.stores[file][process].Shut()) }()
 			}
 		}
@@ -102,10 +102,19 @@ func TestLayersEqualABackupOfTheirInstant(t *testing.T) {
 	})
 }
 
-func TestLayersHaveWritesThatAreOnlyInTheSpool(t *testing.T) {
+func TestLayersHaveWritesThatTheRowsLack(t *testing.T) {
+	t.Run("log", func(t *testing.T) {
+		testLayersHave(t, 5, func(t *testing.T, dir string) (*Store, []snapshot.Claim) { return loggedTo(t, dir, 5) })
+	})
+	t.Run("spool", func(t *testing.T) {
+		testLayersHave(t, 2, func(t *testing.T, dir string) (*Store, []snapshot.Claim) { return spooled(t, dir, childRooms) })
+	})
+}
+
+func testLayersHave(t *testing.T, seq int, fill func(*testing.T, string) (*Store, []snapshot.Claim)) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, dir, rebuilt := t.Context(), t.TempDir(), t.TempDir()
-		s, _ := spooledTo(t, dir, 5)
+		s, _ := fill(t, dir)
 		log, err := OpenChangeLog(ctx, dir)
 		must(t, err)
 		var layers [2]bytes.Buffer
@@ -115,7 +124,7 @@ func TestLayersHaveWritesThatAreOnlyInTheSpool(t *testing.T) {
 		must(t, Rebuild(ctx, rebuilt, 2, func(i int, use func(io.Reader) error) error { return use(&layers[i]) }))
 		s = mustOpen(t, rebuilt)
 		defer func() { must(t, s.Shut()) }()
-		if n := count(t, s, "room WHERE seq = 5"); n != childRooms {
+		if n := count(t, s, fmt.Sprint("room WHERE seq = ", seq)); n != childRooms {
 			t.Errorf("%d of %d rooms have their last checkpoint", n, childRooms)
 		}
 	})

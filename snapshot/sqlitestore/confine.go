@@ -42,7 +42,7 @@ func (s *Store) viewRooms(ctx context.Context, f func(*conn, layout, confiner) e
 	}
 	return s.view(ctx, func(tx *conn) error {
 		attempts++
-		l, err := withWitnesses, tx.Exec("BEGIN")
+		l, err := withLogs, tx.Exec("BEGIN")
 		defer rollback(tx)
 		if err == nil && s.write == nil {
 			l, err = readLayout(tx)
@@ -64,7 +64,7 @@ func (s *Store) each(ctx context.Context, what string, n int, room func(i int) w
 	var damaged []int
 	for from := 0; from < n; {
 		to, failed := min(from+batch, n), -1
-		err := s.commit(ctx, &change{rooms: to - from, apply: func(tx *conn) (err error) {
+		err := s.commit(ctx, &change{apply: func(tx *conn) (err error) {
 			failed = -1
 			for i := from; i < to; i++ {
 				if slices.Contains(damaged, i) {
@@ -91,7 +91,7 @@ func (s *Store) each(ctx context.Context, what string, n int, room func(i int) w
 
 // sharedTables are those in which one damaged page would stop many rooms. In the other tables, damage stays until Repair,
 // because they are too large to copy under the write lock, or because a missing row would be a wrong answer.
-var sharedTables = []string{"mark", "lease", "spool_writer", "spooled", "spool", "journal", "_witness", "reminder", "reminder_version", "aside"}
+var sharedTables = []string{"mark", "lease", "_log", "_logged", "spool_writer", "spooled", "spool", "journal", "_witness", "reminder", "reminder_version", "aside"}
 
 // mendRest is how many times as long as a check of the shared tables has taken the store waits before the next. Each call
 // for a damaged room asks for one.

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/limpet-games/limpet/snapshot/sqlitestore/internal/prepared"
+	"github.com/limpet-games/limpet/wire"
 )
 
 // conn runs the statements that repeat. They take no context, because they are short, and watching one costs more than most
@@ -56,16 +57,20 @@ func inTransaction(ctx context.Context, path string, settings url.Values, f func
 	return cmp.Or(ctx.Err(), err, p.Close())
 }
 
-// column returns the texts that a query selects. With an error, it returns those before it.
-func column[T ~string](c *conn, query string, args ...any) (all []T, err error) {
+// column returns the values that a query selects. With an error, it returns those before it.
+func column[T string | wire.RoomID | int64](c *conn, query string, args ...any) (all []T, err error) {
 	rows := c.Query(query, args...)
 	defer rows.Close()
 	for rows.Next() {
-		var text string
-		if err := rows.Scan(&text); err != nil {
+		var value T
+		to := any(&value)
+		if room, ok := to.(*wire.RoomID); ok {
+			to = (*string)(room)
+		}
+		if err := rows.Scan(to); err != nil {
 			return all, err
 		}
-		all = append(all, T(text))
+		all = append(all, value)
 	}
 	return all, rows.Err()
 }

@@ -24,10 +24,11 @@ var randomFlips = flag.Int("flips", 20, "bits that TestFlippedBitsInTheSpoolStop
 const pageSize = 4096
 
 // dropWitnesses gives a file the layout of 0.10.0.
-const dropWitnesses = `DROP TRIGGER witness_insert; DROP TRIGGER witness_delete; DROP TABLE _witness;
+const dropWitnesses = `DROP TRIGGER logged_claim; DROP TABLE _log; DROP TABLE _logged; ALTER TABLE lease DROP COLUMN logs;
+	DROP TRIGGER witness_insert; DROP TRIGGER witness_delete; DROP TABLE _witness;
 	ALTER TABLE journal DROP COLUMN sum; ALTER TABLE spool_writer DROP COLUMN tally;`
 
-// specimen is the file of a crashed host, with rooms of several sizes, journals, tombstones and a spool.
+// specimen is the file of a crashed host of 0.13.0, with rooms of several sizes, journals, tombstones and a spool.
 type specimen struct {
 	file, earlier []byte
 	trees         map[int]string // the table or index of each page, counting from 0
@@ -41,7 +42,9 @@ func newSpecimen(t *testing.T) *specimen {
 	check := func(errs []error, err error) { must(t, errors.Join(append(errs, err)...)) }
 	var claims []snapshot.Claim
 	seqs := map[int]uint64{}
-	write := func(i int) {
+	old := &oldHost{T: t, store: s}
+	s.hostLog.busy = func(int) bool { return false }
+	play := func(i int, spools bool) {
 		seqs[i]++
 		c, size := claims[i], 100
 		if i%23 == 0 {
@@ -49,8 +52,13 @@ func newSpecimen(t *testing.T) *specimen {
 		}
 		data, err := snapshot.AppendUncompressed(nil, snapshot.Header{Kind: "k", Seq: seqs[i]}, bytes.Repeat([]byte{byte(i) + byte(seqs[i])}, size))
 		must(t, err)
+		entries := [][]byte{data[:min(len(data), 2000)]}
+		if spools {
+			old.spool(write{claim: c, seq: seqs[i], n: seqs[i] - 1, checkpoint: data}, write{claim: c, n: seqs[i], entries: entries})
+			return
+		}
 		check(s.Save(ctx, []snapshot.SaveRequest{{Claim: c, Seq: seqs[i], Data: data, Journal: seqs[i] - 1}}))
-		check(s.Append(ctx, []snapshot.AppendRequest{{Claim: c, First: seqs[i], Entries: [][]byte{data[:min(len(data), 2000)]}}}))
+		check(s.Append(ctx, []snapshot.AppendRequest{{Claim: c, First: seqs[i], Entries: entries}}))
 	}
 	for round, image := range []*[]byte{&sp.earlier, &sp.file} {
 		must(t, s.TakeLease(ctx, snapshot.Holder(fmt.Sprint("h#1/", round+1)), time.Second))
@@ -60,19 +68,18 @@ func newSpecimen(t *testing.T) *specimen {
 			must(t, errors.Join(err, res[0].Err, s.Remind(ctx, []snapshot.Reminder{{Room: room, Incarnation: 1, At: time.Now()}})))
 			claims, sp.rooms = append(claims, res[0].Claim), append(sp.rooms, room)
 		}
-		s.write.spool.busy = func(int) bool { return false }
 		for i := range claims {
-			write(i)
-		}
-		s.write.spool.busy = func(int) bool { return true }
-		for i := 1; i < len(claims); i += 5 {
-			write(i)
+			if round == 0 || i >= 30 || i%5 != 1 { // the others stay in the spool
+				play(i, false)
+			}
 		}
 		if round == 1 {
 			check(s.Close(ctx, []snapshot.CloseRequest{{Claim: claims[0]}, {Claim: claims[12]}}))
 		}
-		time.Sleep(witnessAfter)
-		must(t, s.EndLease(ctx, "x#1/1")) // any transaction
+		for i := 1; i < len(claims); i += 5 {
+			play(i, true)
+		}
+		time.Sleep(time.Second)
 		_, err := s.write.Exec("PRAGMA wal_checkpoint(TRUNCATE)")
 		must(t, err)
 		*image, err = os.ReadFile(s.path)
@@ -265,10 +272,7 @@ func TestFlippedBitsInTheSpoolStopNoRoom(t *testing.T) {
 }
 
 func TestEveryBitOfASpoolRowStaysWithItsRoom(t *testing.T) {
-	s := openSpooling(t, t.TempDir())
-	defer func() { must(t, s.Shut()) }()
-	claims, err := claimAll(wait.Context(t), s, "h#1/1")
-	must(t, errors.Join(err, saveAll(wait.Context(t), s, claims[:3], 1), saveAll(wait.Context(t), s, claims[:3], 2)))
+	s, _ := spooled(t, t.TempDir(), 3)
 	must(t, s.change(wait.Context(t), func(tx *conn) error {
 		var contents, data []byte
 		must(t, tx.QueryRow("SELECT contents, data FROM spool WHERE id = 1").Scan(&contents, &data))
@@ -279,7 +283,7 @@ func TestEveryBitOfASpoolRowStaysWithItsRoom(t *testing.T) {
 				must(t, tx.Exec("UPDATE spool SET contents = ?, data = ? WHERE id = 1", string(contents), data))
 				column[bit/8] ^= 1 << (bit % 8)
 				found := new(damageLog)
-				drafts, err := selectDrafts(tx, found, "TRUE")
+				drafts, err := spooledDrafts(tx, found, "TRUE")
 				if err != nil || len(drafts) != 3 || len(found.rooms) > allowed {
 					t.Errorf("bit %d of %q: %v, %v", bit, column, err, found.err())
 				}
@@ -321,24 +325,22 @@ func TestBackupSavesWhatIsReadable(t *testing.T) {
 	})
 }
 
-// Applying one room's records must fence the process that has spooled them.
+// Applying one room's records must fence the process that has spooled them, which looks for its ID.
 func TestDamagedStoreStillFences(t *testing.T) {
-	dir := t.TempDir()
-	s, claims := spooledTo(t, dir, 4)
-	other := mustOpen(t, dir)
-	other.damage.blocking.Store(true)
-	got, err := other.Claim(wait.Context(t), []snapshot.ClaimRequest{{Room: claims[0].Room, Holder: "host#1/1", Nonce: 1, Mode: wire.ModeJoin}})
-	must(t, err)
-	if err := saveAll(wait.Context(t), s, claims[:1], 5); !errors.Is(err, snapshot.ErrFenced) || string(got[0].Data) != "4" {
-		t.Errorf("claimed %+v; the old claim gets %v", got[0], err)
+	s, claims := spooled(t, t.TempDir(), childRooms)
+	s.damage.blocking.Store(true)
+	for _, c := range claims[:2] {
+		got, err := s.Claim(wait.Context(t), []snapshot.ClaimRequest{{Room: c.Room, Holder: "host#1/1", Nonce: 1, Mode: wire.ModeJoin}})
+		if must(t, errors.Join(err, s.Damage())); string(got[0].Data) != "2" || count(t, s, "spool_writer WHERE id = 1") > 0 {
+			t.Errorf("claimed %+v", got[0])
+		}
 	}
-	must(t, errors.Join(saveAll(wait.Context(t), s, claims[1:], 5), s.Damage(), other.Damage(), other.Shut()))
 }
 
 // SQLite's own check accepts such a row.
 func TestWrongTypeInTheSpoolStopsNoRoom(t *testing.T) {
 	dir := t.TempDir()
-	s, _ := spooledTo(t, dir, 4)
+	s, _ := spooled(t, dir, childRooms)
 	_, err := s.write.Exec("UPDATE spool SET writer = 'x' WHERE id = 1")
 	must(t, err)
 	other := mustOpen(t, dir)
@@ -390,20 +392,6 @@ func TestFileOfTheLastRelease(t *testing.T) {
 	}
 }
 
-func TestReadingTheSpoolDuringAWriteFindsNoDamage(t *testing.T) {
-	s, claims := spooledTo(t, t.TempDir(), 4)
-	must(t, s.change(wait.Context(t), func(tx *conn) error {
-		for _, c := range claims[:3] {
-			verdict, err := s.write.spool.save(tx, snapshot.SaveRequest{Claim: c, Seq: 5, Data: make([]byte, maxSpoolWrite)})
-			if verdict != nil || err != nil {
-				return errors.Join(verdict, err)
-			}
-		}
-		return withWitnesses.replay(tx, nil, &s.damage) // as when it takes over a room of another spool
-	}))
-	must(t, s.Damage())
-}
-
 func TestArchiveMayHoldACorruptCheckpoint(t *testing.T) {
 	for room, damaged := range map[wire.RoomID]bool{"k/a": true, "k/a~aside-1": false} {
 		ctx, dir := wait.Context(t), t.TempDir()
@@ -425,7 +413,7 @@ func TestCheckAndRepairAgreeOnACorruptCheckpoint(t *testing.T) {
 	for _, saves := range [][][]byte{{corrupt}, {corrupt, corrupt}, {sound, corrupt}} {
 		ctx, dir := wait.Context(t), t.TempDir()
 		s := mustOpen(t, dir)
-		s.write.spool.busy = func(int) bool { return false }
+		s.hostLog.busy = func(int) bool { return false }
 		res, err := s.Claim(ctx, []snapshot.ClaimRequest{{Room: "k/a", Holder: "h#1/1", Nonce: 1, Mode: wire.ModeCreate}})
 		must(t, err)
 		for i, data := range saves {

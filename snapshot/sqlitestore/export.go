@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/storedump"
+	"github.com/limpet-games/limpet/internal/sys/logfile"
 	"github.com/limpet-games/limpet/snapshot"
 )
 
@@ -49,6 +50,9 @@ func openExport(ctx context.Context, dir string) (*export, error) {
 	} else if err != nil {
 		return nil, err
 	}
+	if err := retireLogs(ctx, path); err != nil {
+		return nil, err
+	}
 	e := &export{began: nowMS()}
 	if e.exclusive, err = lock(ctx, path); err != nil {
 		return nil, err
@@ -62,11 +66,13 @@ func openExport(ctx context.Context, dir string) (*export, error) {
 // checkSound returns the damage of a database, and leaves it unchanged.
 func checkSound(ctx context.Context, path string) error {
 	found, undo := new(damageLog), errors.New("roll back")
-	err := inTransaction(ctx, path, existingFile, func(tx *conn) error {
-		if err := check(tx, "PRAGMA integrity_check(1)"); err != nil {
-			return err
-		}
-		return cmp.Or(settle(tx, found), undo)
+	err := atOneInstant(ctx, path, func(logs *logCut) error {
+		return inTransaction(ctx, path, existingFile, func(tx *conn) error {
+			if err := check(tx, "PRAGMA integrity_check(1)"); err != nil {
+				return err
+			}
+			return cmp.Or(settle(tx, logs, found), undo)
+		})
 	})
 	if errors.Is(err, undo) {
 		return found.err()
@@ -74,15 +80,27 @@ func checkSound(ctx context.Context, path string) error {
 	return err
 }
 
+// retireLogs moves the records that crashed hosts have left to their rooms' rows.
+func retireLogs(ctx context.Context, path string) error {
+	if files, err := logfile.List(path + logSuffix); err != nil || len(files) == 0 {
+		return err
+	}
+	s, err := open(ctx, filepath.Dir(path), Config{})
+	if err != nil {
+		return err
+	}
+	return errors.Join(s.tidy(ctx, true), s.Shut(), s.Damage())
+}
+
 // inspect reads the store's ID and tables, and checks that all of it can be exported.
 func (e *export) inspect(ctx context.Context) error {
-	if err := applySpool(ctx, e); err != nil { // until the transaction is rolled back
+	if err := triggerSpools(ctx, e); err != nil { // until the transaction is rolled back
 		return err
 	}
 	if err := e.QueryRowContext(ctx, "SELECT value FROM mark").Scan(&e.id); err != nil {
 		return err
 	}
-	return e.each(ctx, `SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'sqlite_*'
+	err := e.each(ctx, `SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB 'sqlite_*'
 		AND name NOT IN ('mark', 'journal', 'spool', 'spooled', 'spool_writer')`, func(rows *sql.Rows) error {
 		var name string
 		if err := rows.Scan(&name); err != nil {
@@ -95,6 +113,10 @@ func (e *export) inspect(ctx context.Context) error {
 		}
 		return nil
 	})
+	if err != nil || !slices.Contains(e.tables, "_logged") {
+		return err
+	}
+	return e.each(ctx, "SELECT 1 FROM _logged LIMIT 1", func(*sql.Rows) error { return fmt.Errorf("%w: a host has just used it", ErrInUse) })
 }
 
 func (e *export) each(ctx context.Context, query string, f func(*sql.Rows) error, args ...any) (err error) {

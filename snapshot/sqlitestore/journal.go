@@ -1,23 +1,9 @@
 package sqlitestore
 
 import (
-	"context"
-
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
-
-// Append implements [snapshot.Store].
-func (s *Store) Append(ctx context.Context, reqs []snapshot.AppendRequest) ([]error, error) {
-	room := func(i int) wire.RoomID { return reqs[i].Claim.Room }
-	return s.each(ctx, "append to journals", len(reqs), room, func(tx *conn, i int) (error, error) {
-		r := reqs[i]
-		if err := r.Check(); err != nil {
-			return err, nil
-		}
-		return s.write.spool.append(tx, r)
-	})
-}
 
 func dropJournal(tx *conn, room wire.RoomID) error {
 	return tx.Exec("DELETE FROM journal WHERE name = ?", string(room))

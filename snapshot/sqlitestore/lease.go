@@ -20,7 +20,7 @@ func (s *Store) TakeLease(ctx context.Context, h snapshot.Holder, ttl time.Durat
 		if err := tx.Exec("DELETE FROM lease WHERE seen < ? AND expires < ?", taken.seen-leaseMarkerTTL.Milliseconds(), taken.seen); err != nil {
 			return err
 		}
-		err := tx.Exec("INSERT INTO lease (holder, expires, seen, spools) VALUES (?1, ?2, ?3, ?3) ON CONFLICT DO NOTHING", string(h), taken.expires, taken.seen)
+		err := tx.Exec("INSERT INTO lease (holder, expires, seen, spools, logs) VALUES (?1, ?2, ?3, ?3, TRUE) ON CONFLICT DO NOTHING", string(h), taken.expires, taken.seen)
 		added = tx.Changes()
 		return err
 	})

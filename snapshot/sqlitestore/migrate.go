@@ -12,10 +12,11 @@ type layout int
 const (
 	withSpool     layout = 1 // since 0.10.0
 	withWitnesses layout = 2 // since 0.11.0
+	withLogs      layout = 3 // since 0.14.0
 )
 
 func readLayout(q *conn) (l layout, err error) {
-	err = q.QueryRow("SELECT count(*) FROM sqlite_schema WHERE name IN ('spool', '_witness')").Scan((*int)(&l))
+	err = q.QueryRow("SELECT count(*) FROM sqlite_schema WHERE name IN ('spool', '_witness', '_log')").Scan((*int)(&l))
 	return l, err
 }
 
@@ -50,11 +51,17 @@ func migrate(tx *conn) error {
 	if l < withWitnesses {
 		script += witnessSchema
 	}
+	if l < withLogs {
+		script += logSchema
+	}
 	return tx.Script(script)
 }
 
-// applySpool applies all records of a database that no host uses, and that may have no spool.
-func applySpool(ctx context.Context, db execer) error {
+// grownTables has the number of last columns that the rows of earlier releases may lack.
+var grownTables = map[string]int{"lease": 2, "journal": 1, "spool_writer": 1}
+
+// triggerSpools applies all records of a database that no host uses, and that may have no spool.
+func triggerSpools(ctx context.Context, db execer) error {
 	var exists bool
 	err := db.QueryRowContext(ctx, "SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE name = 'spool')").Scan(&exists)
 	if err == nil && exists {

@@ -89,7 +89,7 @@ var selectNames = [...]string{
 func (m *Mirror) Parts(ctx context.Context) (parts []storedump.Part, err error) {
 	err = m.db.view(ctx, func() error {
 		for kind, query := range selectNames {
-			names, err := selectTexts(m.db.conn, query)
+			names, err := column[string](m.db.conn, query)
 			if err != nil {
 				return err
 			}

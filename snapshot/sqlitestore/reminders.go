@@ -57,7 +57,7 @@ func (s *Store) Remind(ctx context.Context, rs []snapshot.Reminder) error {
 			return fmt.Errorf("store reminder: %w", err)
 		}
 	}
-	err := s.commit(ctx, &change{rooms: len(rs), apply: func(tx *conn) error {
+	err := s.commit(ctx, &change{apply: func(tx *conn) error {
 		if err := tx.Exec(expireReminders, s.clock()-snapshot.RemindersKept.Milliseconds()); err != nil {
 			return err
 		}

@@ -88,7 +88,7 @@ func checkSize(c *conn, path string) error {
 	return err
 }
 
-// copyWithNewHeader copies a database and its log, with the first page of an empty database.
+// copyWithNewHeader copies a database and its logs, with the first page of an empty database.
 func copyWithNewHeader(ctx context.Context, from, to string) error {
 	if err := inTransaction(ctx, to, url.Values{"_pragma": {"journal_mode(WAL)"}}, func(*conn) error { return nil }); err != nil {
 		return err
@@ -98,8 +98,14 @@ func copyWithNewHeader(ctx context.Context, from, to string) error {
 		return err
 	}
 	clear(first[28:32]) // the number of pages, which SQLite then takes from the size of the file
-	if err := copyFile(from+"-wal", to+"-wal", nil); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	suffixes, err := logSuffixes(from)
+	if err != nil {
 		return err
+	}
+	for _, suffix := range append(suffixes, "-wal") {
+		if err := copyFile(from+suffix, to+suffix, nil); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
 	}
 	return copyFile(from, to, first)
 }

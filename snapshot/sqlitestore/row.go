@@ -20,7 +20,7 @@ type row struct {
 	data               []byte // nil if there is no checkpoint
 	journal            snapshot.Journal
 	owed               bool // see schema
-	spooled            bool // seq, data and journal may be outdated
+	logged, spooled    bool // seq, data and journal may be outdated
 
 	witness version
 	rewound bool // the entries after those of journal are damaged or lost
@@ -61,22 +61,26 @@ const (
 	// SQLite takes a plain name from the index, so the subquery reads it from the table.
 	roomColumns = `SELECT (SELECT own.name FROM room own WHERE own.rowid = room.rowid) IS name, incarnation, epoch, nonce, created, holder,
 		seq, closed, base, note, data, data IS NOT NULL, owed, EXISTS (SELECT 1 FROM journal WHERE journal.name = room.name), `
-	selectRoom             = roomColumns + "EXISTS (SELECT 1 FROM spooled WHERE spooled.name = room.name) FROM room WHERE name = ?"
-	selectRoomWithoutSpool = roomColumns + "FALSE FROM room WHERE name = ?"
+	isLogged   = "EXISTS (SELECT 1 FROM _logged WHERE _logged.name = room.name)"
+	isSpooled  = "EXISTS (SELECT 1 FROM spooled WHERE spooled.name = room.name)"
+	whereNamed = " FROM room WHERE name = ?"
 )
 
 // readRoom reads a room, and checks it against its witness. With errOutdated and errNoState, it also returns the row.
-func readRoom(q *conn, room wire.RoomID) (row, error) { return withWitnesses.readRoom(q, room) }
+func readRoom(q *conn, room wire.RoomID) (row, error) { return withLogs.readRoom(q, room) }
 
 func (l layout) readRoom(q *conn, room wire.RoomID) (row, error) {
-	query := selectRoom
-	if l < withSpool {
-		query = selectRoomWithoutSpool
+	query := roomColumns + isLogged + ", " + isSpooled + whereNamed
+	switch {
+	case l < withSpool:
+		query = roomColumns + "FALSE, FALSE" + whereNamed
+	case l < withLogs:
+		query = roomColumns + "FALSE, " + isSpooled + whereNamed
 	}
 	r := row{name: room}
 	var isOwn, hasData, hasJournal bool
 	err := q.QueryRow(query, string(room)).Scan(&isOwn, &r.incarnation, &r.epoch, &r.nonce, &r.created, &r.holder,
-		&r.seq, &r.closed, &r.journal.Base, &r.note, &r.data, &hasData, &r.owed, &hasJournal, &r.spooled)
+		&r.seq, &r.closed, &r.journal.Base, &r.note, &r.data, &hasData, &r.owed, &hasJournal, &r.logged, &r.spooled)
 	switch {
 	case errors.Is(err, sql.ErrNoRows):
 		err = nil
@@ -107,10 +111,12 @@ func (l layout) readRoom(q *conn, room wire.RoomID) (row, error) {
 
 // current brings a room's rows up to date, cuts a damaged journal to its intact part, and returns the result.
 func (s *Store) current(tx *conn, r row) (_ row, err error) {
-	if r.spooled {
-		if err := s.write.spool.release(tx, r.name); err != nil {
-			return r, err
-		}
+	if r.epoch == 0 { // there is nothing to release from, and nothing to cut
+		return r, nil
+	}
+	if released, err := s.release(tx, r.name); err != nil {
+		return r, err
+	} else if released {
 		if r, err = readRoom(tx, r.name); err != nil {
 			return r, err
 		}

@@ -101,18 +101,18 @@ func (w *wreck) copyRooms(to *conn, found *damageLog) error {
 	return to.Script(witnessDeletions + insertAllWitnessed)
 }
 
-// settle applies the spools of a database whose pages are sound, and makes each room agree with its witness and its
+// settle applies the logs and spools of a database whose pages are sound, and makes each room agree with its witness and its
 // checksums. A damaged room returns to its last readable state, or becomes stateless.
-func settle(tx *conn, found *damageLog) error {
+func settle(tx *conn, logs *logCut, found *damageLog) error {
 	if err := createTables(tx, true); err != nil { // of later releases than the file's
 		return err
 	}
-	// A room without a row gets a stateless one first, because the spool may have its checkpoint.
+	// A room without a row gets a stateless one first, because a log may have its checkpoint.
 	rowless, err := column[wire.RoomID](tx, `INSERT INTO room (name, incarnation, epoch, nonce, created, holder, seq, closed, owed)
 		SELECT name, incarnation, epoch, 0, 0, ?, 0, 0, 1 FROM _witness WHERE name != '' AND seq != ? AND name NOT IN (SELECT name FROM room)
 		RETURNING name`, noHolder, int64(closedSeq))
 	if err == nil {
-		err = applyAll(tx, found)
+		err = applyAll(tx, logs, found)
 	}
 	if err != nil {
 		return err
@@ -128,7 +128,7 @@ func settle(tx *conn, found *damageLog) error {
 		}
 	}
 	for after := ""; ; {
-		names, err := withWitnesses.readNames(tx, after, batch)
+		names, err := withLogs.readNames(tx, after, batch)
 		if err != nil || len(names) == 0 {
 			return err
 		}
@@ -139,6 +139,14 @@ func settle(tx *conn, found *damageLog) error {
 		}
 		after = string(names[len(names)-1])
 	}
+}
+
+// applyAll applies the logs and spools of a database that no host uses.
+func applyAll(tx *conn, logs *logCut, found *damageLog) error {
+	if err := logs.apply(tx, found); err != nil {
+		return err
+	}
+	return applySpools(tx, found)
 }
 
 // noHolder holds the rooms whose rows were lost. It never has a lease.

@@ -10,18 +10,6 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// Save implements [snapshot.Store].
-func (s *Store) Save(ctx context.Context, reqs []snapshot.SaveRequest) ([]error, error) {
-	room := func(i int) wire.RoomID { return reqs[i].Claim.Room }
-	return s.each(ctx, "save checkpoints", len(reqs), room, func(tx *conn, i int) (error, error) {
-		r := reqs[i]
-		if err := r.Check(s.cfg.MaxBytes); err != nil {
-			return err, nil
-		}
-		return s.write.spool.save(tx, r)
-	})
-}
-
 // Note implements [snapshot.Store].
 func (s *Store) Note(ctx context.Context, reqs []snapshot.NoteRequest) ([]error, error) {
 	room := func(i int) wire.RoomID { return reqs[i].Claim.Room }
@@ -56,7 +44,7 @@ func (s *Store) Close(ctx context.Context, reqs []snapshot.CloseRequest) ([]erro
 		if verdict, err := checkClaim(tx, c, true); verdict != nil || err != nil {
 			return verdict, err
 		}
-		if err := s.write.spool.release(tx, c.Room); err != nil {
+		if _, err := s.release(tx, c.Room); err != nil {
 			return nil, err
 		}
 		err := tx.Exec("UPDATE room SET closed = ?, base = 0, noted = 0, note = NULL, data = NULL, prev = NULL WHERE name = ? AND closed = 0", nowMS(), string(c.Room))

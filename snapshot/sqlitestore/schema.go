@@ -81,7 +81,7 @@ func createTables(tx *conn, used bool) error {
 		return errVanished
 	}
 	identity := fmt.Sprintf("PRAGMA user_version = %d; INSERT INTO mark VALUES (1, '%s');", schemaVersion, rand.Text())
-	return tx.Script(schema + identity + sideTables + spoolSchema + spoolTrigger + witnessSchema + insertAllWitnessed)
+	return tx.Script(schema + identity + sideTables + spoolSchema + spoolTrigger + witnessSchema + logSchema + insertAllWitnessed)
 }
 
 // queryer is a transaction or a pool.

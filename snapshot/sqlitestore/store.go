@@ -1,11 +1,12 @@
 // Package sqlitestore, which games do not need, implements [snapshot.Store] on a single SQLite file, which the
 // processes of one machine share. The file is in WAL mode, so its directory must be on a local disk.
 //
-// Only one process can write at a time, so each gathers its calls for up to 20 ms, and commits them together. A lone room does
-// not wait. A commit is confirmed once the write-ahead log is synced. A sync holds no lock, so the next commit is written
-// meanwhile. Only leases do not wait for it, because a power cut ends them anyway.
+// Only one process can write at a time, so each commits the calls that have arrived together. A commit is confirmed once the
+// write-ahead log is synced. A sync holds no lock, so the next commit is written meanwhile. Only leases do not wait for it,
+// because a power cut ends them anyway.
 //
-// SQLite writes whole pages, and changing one room touches several. So the writes of busy rooms go to a spool; see spool.go.
+// SQLite writes whole pages, and changing one room touches several. So each process writes its busy rooms to a log of its own;
+// see log.go.
 //
 // # Special cases
 //
@@ -21,11 +22,9 @@
 //
 //   - Each room has a witness in the table _witness, with its last claim, checkpoint number and journal entry. It reveals a
 //     row or an entry that is missing or outdated.
-//   - Journal entries and spooled records have checksums, which include their room and position.
-//   - A row of the spool lists its records twice, which tells whose records are damaged. Its writer keeps the sum of its
-//     rows' IDs, which reveals a missing row.
-//   - Each such row notes when it was written, and the sum of these times over all rows. The latest row thus reveals an
-//     outdated one. Its own time is copied to another page within two seconds.
+//   - Journal entries have checksums, which include their room and position.
+//   - The batches of a host's log have numbers and checksums, and each commit of the host notes the last number. Only a loss after
+//     the last commit before a crash passes for a write that was never confirmed.
 //   - The file limpet.db-synced notes how far the store was at a recent sync. It reveals a missing database, and a log that
 //     is damaged or removed.
 //
@@ -52,10 +51,11 @@ import (
 	"github.com/limpet-games/limpet/internal/storedump"
 	"github.com/limpet-games/limpet/internal/sys/recent"
 	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
 )
 
-// FileName is the name of the database file in the store's directory. There are up to three more files next to it, with
-// the suffixes -wal, -shm and -synced.
+// FileName is the name of the database file in the store's directory. The names of the store's other files begin with it,
+// and go on with -wal, -shm, -synced or -log.
 const FileName = "limpet.db"
 
 const (
@@ -82,9 +82,13 @@ type Store struct {
 	file  os.FileInfo // the file at the time it was opened
 
 	syncer  *syncer   // nil if read-only
-	log     *pool     // the syncer's
+	wal     *pool     // the syncer's
 	noted   progress  // the syncer's last note
 	notedAt time.Time // when the syncer has last read the progress
+
+	hostLog *hostLog // nil if read-only
+	logs    logCache
+	upkeep  upkeep
 
 	damage   damageLog
 	nextMend chan time.Time // when the shared tables may be checked again; empty while they are
@@ -126,14 +130,18 @@ func open(ctx context.Context, dir string, cfg Config) (*Store, error) {
 		return nil, err
 	}
 	s.syncer = newSyncer(s.syncLog)
-	s.write = &writer{turn: make(chan struct{}, 1), spool: newSpool(func() int64 { return s.clock() }, &s.damage), syncer: s.syncer}
+	s.hostLog = &hostLog{
+		prefix: s.logs.prefix, clock: func() int64 { return s.clock() }, syncer: s.syncer, damage: &s.damage, cache: &s.logs,
+		busy: func(writes int) bool { return writes >= busyWrites }, writes: map[wire.RoomID]int{},
+	}
+	s.write, s.upkeep.began = &writer{turn: make(chan struct{}, 1), log: s.hostLog, syncer: s.syncer}, time.Now()
 	if s.write.pool, err = connect(s.path, 0, 1); err != nil { // SQLite allows one writer at a time
 		return nil, err
 	}
 	if s.read, err = connect(s.path, 5*time.Second, 4); err != nil {
 		return nil, errors.Join(err, s.write.Close())
 	}
-	if s.log, err = connect(s.path, time.Second, 1); err != nil {
+	if s.wal, err = connect(s.path, time.Second, 1); err != nil {
 		return nil, errors.Join(err, s.write.Close(), s.read.Close())
 	}
 	if err := s.prepare(ctx, noted, used); err != nil {
@@ -142,6 +150,7 @@ func open(ctx context.Context, dir string, cfg Config) (*Store, error) {
 	if s.file, err = os.Stat(s.path); err != nil {
 		return nil, errors.Join(err, s.Shut())
 	}
+	s.hostLog.mode = s.file.Mode().Perm()
 	return s, nil
 }
 
@@ -178,6 +187,7 @@ func newStore(dir string, cfg Config) (*Store, error) {
 	}
 	s := &Store{cfg: cfg, path: path, clock: nowMS, damage: damageLog{limit: maxDamagedRooms}, nextMend: make(chan time.Time, 1)}
 	s.nextMend <- time.Time{}
+	s.logs.prefix, s.logs.spans = path+logSuffix, map[logSpan]*cachedLog{}
 	s.observed.all = recent.NewMap[snapshot.Holder, observedLease](maxObservedLeases)
 	return s, nil
 }
@@ -263,7 +273,7 @@ func plain(err error) error {
 // Shut syncs the database, and closes its connections.
 func (s *Store) Shut() (err error) {
 	if s.write != nil {
-		err = errors.Join(s.write.applySpool(), s.syncer.close(), s.log.Close(), s.write.Close())
+		err = errors.Join(s.closeLog(), s.syncer.close(), s.wal.Close(), s.write.Close())
 	}
 	err = errors.Join(err, s.read.Close())
 	if err != nil {
@@ -274,13 +284,24 @@ func (s *Store) Shut() (err error) {
 
 // change runs f in a transaction. f may be called again after a rollback.
 func (s *Store) change(ctx context.Context, f func(tx *conn) error) error {
-	return s.commit(ctx, &change{apply: f, rooms: 1})
+	return s.commit(ctx, &change{apply: f})
 }
 
 // changeLease is like change, for a lease of the given length. A host stops if its lease ends, so that waits neither behind
 // other changes nor for the disk. A power cut ends it anyway, unlike a long lease, which records a fact.
 func (s *Store) changeLease(ctx context.Context, ttl time.Duration, f func(tx *conn) error) error {
-	return s.commit(ctx, &change{apply: f, urgent: true, volatile: ttl <= storedump.MaxProcessLease})
+	var needsLogs bool
+	err := s.commit(ctx, &change{urgent: true, volatile: ttl <= storedump.MaxProcessLease, apply: func(tx *conn) (err error) {
+		if needsLogs, err = s.hostLog.lookForRelease013(tx); err != nil {
+			return err
+		}
+		return f(tx)
+	}})
+	if err == nil {
+		s.logs.expire()
+		s.tendIfDue(needsLogs)
+	}
+	return err
 }
 
 func (s *Store) commit(ctx context.Context, c *change) error {

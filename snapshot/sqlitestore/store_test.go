@@ -33,9 +33,9 @@ func mustOpen(t testing.TB, dir string) *Store {
 
 func TestContract(t *testing.T) { storetest.Run(t, inOneDirectory(mustOpen)) }
 
-func TestContractWithASpool(t *testing.T) {
-	if !testing.Short() { // TestSpoolChangesNoResult covers the same code faster
-		storetest.Run(t, inOneDirectory(openSpooling))
+func TestContractWithALog(t *testing.T) {
+	if !testing.Short() { // TestLogChangesNoResult covers the same code faster
+		storetest.Run(t, inOneDirectory(openLogging))
 	}
 }
 

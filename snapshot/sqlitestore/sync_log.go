@@ -14,7 +14,7 @@ const noteInterval = 500 * time.Millisecond
 
 // syncLog syncs the write-ahead log, on a connection of its own.
 func (s *Store) syncLog(afterFailure bool) error {
-	err := s.log.use(context.Background(), func(c *conn) error {
+	err := s.wal.use(context.Background(), func(c *conn) error {
 		reached, unreadable := s.noted, error(nil)
 		if afterFailure || time.Since(s.notedAt) >= noteInterval { // the connection's first read also opens the log
 			reached, unreadable = readProgress(c)

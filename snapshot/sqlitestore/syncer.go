@@ -2,9 +2,13 @@ package sqlitestore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
+	"syscall"
 	"time"
+
+	"github.com/limpet-games/limpet/internal/sys/logfile"
 )
 
 const (
@@ -59,6 +63,13 @@ func (s *syncer) await(ctx context.Context, commit uint64) error {
 			return fmt.Errorf("wait for the disk to sync: %w", ctx.Err())
 		}
 	}
+}
+
+// isDurable reports whether the commit with that number is.
+func (s *syncer) isDurable(commit uint64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return commit <= s.durable
 }
 
 // outcome returns the result of await, or else a channel to wait for.
@@ -127,8 +138,19 @@ func (s *syncer) close() error {
 	return s.err // nothing changes it any more
 }
 
+// reportLogFailure makes the error that has ended a log the result of SyncFailure, because the writes go to the rows instead, and
+// so no caller gets it. A full disk fails those too.
+func (s *syncer) reportLogFailure(err error) {
+	if errors.Is(err, logfile.ErrSealed) || errors.Is(err, syscall.ENOSPC) {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.failure, s.failedAt = fmt.Errorf("write the host's log: %w", err), time.Now()
+}
+
 // SyncFailure returns the last error with which the disk has failed to sync during the past hour, or nil. No write is
-// confirmed from such a failure until a sync succeeds.
+// confirmed without a sync that has succeeded.
 func (s *Store) SyncFailure() error {
 	if s.syncer == nil {
 		return nil

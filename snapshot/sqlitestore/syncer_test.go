@@ -16,12 +16,7 @@ import (
 )
 
 // fastDir returns a directory whose syncs cost nothing, for tests with thousands of commits.
-func fastDir(t *testing.T) string {
-	disk, err := simdisk.Mount(t.TempDir(), 1)
-	must(t, err)
-	t.Cleanup(disk.Unmount)
-	return disk.Dir()
-}
+func fastDir(t *testing.T) string { return mount(t, 1).Dir() }
 
 // diskRoom is one room in a store on a simulated disk.
 type diskRoom struct {
@@ -99,6 +94,7 @@ func TestLoneRoomWaitsForOneSync(t *testing.T) {
 func TestFailedSyncLeavesNoHole(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newDiskRoom(t)
+		r.store.hostLog.busy = func(int) bool { return false }
 		end := r.disk.Inject(simdisk.Fault{FailSyncsOf: FileName + "-wal"})
 		for seq := 1; seq <= 2; seq++ {
 			if err := r.save(seq); err == nil {

@@ -39,7 +39,7 @@ func (s *Store) verifyPages(ctx context.Context, proceed func() bool) error {
 			return err
 		}
 		if s.write != nil {
-			for _, table := range []string{"spooled", "lease", "reminder"} { // against their indexes
+			for _, table := range []string{"_logged", "spooled", "lease", "reminder"} { // against their indexes
 				if err := checkTable(c, table); err != nil {
 					return err
 				}
@@ -69,7 +69,7 @@ func (s *Store) verifyRooms(ctx context.Context, proceed func() bool) error {
 					if _, err := confine(room, err); err != nil {
 						return err
 					}
-				case r.spooled: // a later checkpoint may replace these rows
+				case r.spooled || r.logged: // a later checkpoint may replace these rows
 				case r.isCorrupt():
 					if err := s.reportCorrupt(tx, room); err != nil {
 						return err

@@ -72,9 +72,6 @@ type shapeColumn struct {
 	isID       bool // it is stored as NULL
 }
 
-// grownTables have a last column that earlier releases lack.
-var grownTables = []string{"lease", "journal", "spool_writer"}
-
 func readShape(c *conn, table string) (s shape, err error) {
 	rows := c.Query(`SELECT NOT wr, c.name, c.type, "notnull" OR pk, pk = 1 AND c.type = 'INTEGER'
 		FROM pragma_table_list(?1), pragma_table_info(?1) c ORDER BY cid`, table)
@@ -86,9 +83,7 @@ func readShape(c *conn, table string) (s shape, err error) {
 		}
 		s.columns = append(s.columns, col)
 	}
-	if s.least = len(s.columns); slices.Contains(grownTables, table) {
-		s.least--
-	}
+	s.least = len(s.columns) - grownTables[table]
 	return s, rows.Err()
 }
 
@@ -189,6 +184,10 @@ func (w *wreck) copyTable(to *conn, table string, found *damageLog) error {
 		return to.Exec("INSERT OR IGNORE INTO mark (one, value) VALUES (1, ?)", rand.Text())
 	case "_witness":
 		return to.Exec("DELETE FROM _witness WHERE name = ''")
+	case "_logged":
+		err = w.eachIndexed("sqlite_autoindex__logged_1", func(room wire.RoomID, key int64) error {
+			return to.Exec("INSERT OR IGNORE INTO _logged (key, name) VALUES (?, ?)", key, string(room))
+		})
 	case "spooled":
 		err = w.eachIndexed("sqlite_autoindex_spooled_1", func(room wire.RoomID, key int64) error {
 			return to.Exec("INSERT OR IGNORE INTO spooled (key, name, writer) VALUES (?, ?, 0)", key, string(room))

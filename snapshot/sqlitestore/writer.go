@@ -10,24 +10,14 @@ import (
 	sqlite3 "modernc.org/sqlite/lib"
 
 	"github.com/limpet-games/limpet/internal/sys/retry"
-	"github.com/limpet-games/limpet/snapshot"
 )
 
 const (
 	// maxPause limits the pause after a transaction, and the time after which one takes no further changes.
 	maxPause = 20 * time.Millisecond
-	// maxGather limits the result of gatherAfter.
-	maxGather = 20 * time.Millisecond
 	// lockPoll is the time between attempts to take the write lock. SQLite's own backoff would grow to 100 ms.
 	lockPoll = time.Millisecond
 )
-
-// gatherAfter returns how long to gather changes after a transaction for that many rooms. A commit costs as much as many
-// changes, but a lone caller is not delayed.
-func gatherAfter(rooms int) time.Duration {
-	further := time.Duration(rooms-1) * time.Millisecond
-	return min(2*further, maxGather/4+further/2, maxGather)
-}
 
 // writer commits the changes of concurrent callers together. It is safe for concurrent use.
 //
@@ -38,7 +28,7 @@ type writer struct {
 	syncer *syncer
 	turn   chan struct{} // full while a caller runs a transaction for all
 	next   time.Time     // the end of the pause; guarded by turn
-	spool  *spool        // guarded by turn
+	log    *hostLog      // guarded by turn
 
 	mu    sync.Mutex
 	queue []*change // guarded by mu
@@ -47,9 +37,8 @@ type writer struct {
 // change is one caller's part of a transaction.
 type change struct {
 	apply    func(tx *conn) error // may be called again after a rollback
-	rooms    int
-	urgent   bool // it goes ahead of the others
-	volatile bool // it need not survive a power cut
+	urgent   bool                 // it goes ahead of the others
+	volatile bool                 // it need not survive a power cut
 
 	commit uint64 // the syncer's number
 	err    error
@@ -89,19 +78,6 @@ func (w *writer) do(ctx context.Context, c *change) error {
 	}
 }
 
-// applySpool applies the writer's spool, if it has one.
-func (w *writer) applySpool() error {
-	w.turn <- struct{}{}
-	id := w.spool.id()
-	<-w.turn
-	if id == 0 {
-		return nil
-	}
-	ctx, cancel := snapshot.WithDeadline(context.Background())
-	defer cancel()
-	return plain(w.do(ctx, &change{apply: w.spool.close}))
-}
-
 // remove reports whether c was still queued.
 func (w *writer) remove(c *change) bool {
 	w.mu.Lock()
@@ -132,7 +108,7 @@ func (w *writer) lead(ctx context.Context) error {
 	return w.whenUnlocked(ctx, w.commit)
 }
 
-// alone runs f in a transaction of its own. f may replace tables, so the drafts are dropped.
+// alone runs f in a transaction of its own.
 func (w *writer) alone(ctx context.Context, f func(tx *conn) error) error {
 	select {
 	case w.turn <- struct{}{}:
@@ -140,7 +116,6 @@ func (w *writer) alone(ctx context.Context, f func(tx *conn) error) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	w.spool.forget()
 	return w.whenUnlocked(ctx, func(tx *conn) error { return transact(tx, "BEGIN IMMEDIATE", f) })
 }
 
@@ -161,34 +136,36 @@ func (w *writer) commit(tx *conn) error {
 	if err := tx.Exec("BEGIN IMMEDIATE"); err != nil {
 		return err
 	}
-	began, rooms := time.Now(), 0
+	began := time.Now()
 	defer func() {
 		held := time.Since(began)
-		w.next = began.Add(held + max(min(held, maxPause), gatherAfter(max(rooms, w.spool.crowd()))))
+		w.next = began.Add(held + min(held, maxPause))
 	}()
 	var applied []*change
 	for c := w.pop(); c != nil; c = w.pop() {
 		if c.err = c.apply(tx); c.err != nil {
 			rollback(tx)
-			w.spool.end(false)
+			w.log.rolledBack()
 			close(c.done)
 			w.mu.Lock()
 			defer w.mu.Unlock()
 			w.queue = slices.Insert(w.queue, 0, applied...)
 			return nil
 		}
-		if applied, rooms = append(applied, c), rooms+c.rooms; time.Since(began) >= maxPause {
+		if applied = append(applied, c); time.Since(began) >= maxPause {
 			break
 		}
 	}
-	err := w.spool.finish(tx)
+	err := w.log.finish(tx)
 	if err == nil {
 		err = tx.Exec("COMMIT")
 	}
-	if w.spool.end(err == nil); err != nil {
+	if err != nil {
 		rollback(tx)
+		w.log.rolledBack()
 	}
 	commit := w.syncer.committed()
+	w.log.committed(commit)
 	for _, c := range applied {
 		c.commit, c.err = commit, err
 		close(c.done)

@@ -56,9 +56,9 @@ func TestWriterCommitsConcurrentChangesTogether(t *testing.T) {
 			})
 			synctest.Wait()
 		}
-		start(t.Context(), "first", change{rooms: 100}, nil)
+		start(t.Context(), "first", change{}, nil)
 		wg.Wait()
-		impatient, cancel := context.WithTimeout(t.Context(), maxGather/2)
+		impatient, cancel := context.WithTimeout(t.Context(), time.Millisecond/2)
 		defer cancel()
 		start(impatient, "late", change{}, context.DeadlineExceeded) // it leads during the pause
 		start(t.Context(), "a", change{}, nil)

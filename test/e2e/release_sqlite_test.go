@@ -15,8 +15,8 @@ import (
 	"github.com/limpet-games/limpet/test/harness/cluster"
 )
 
-// shareSQLite replaces a host of this build, which has spooled writes, with one of the release: after a crash, and in place.
-// Journaled rooms lose nothing.
+// shareSQLite replaces a host of the release, which has spooled writes, with one of this build, and goes back: after a crash, and
+// in place. At last it goes back from a host that writes a log. Journaled rooms lose nothing.
 func (r release) shareSQLite(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
@@ -25,7 +25,7 @@ func (r release) shareSQLite(t *testing.T) {
 	install(t, r.roomd, roomd)
 	cl := startClusterOf(t, cluster.Config{Roomd: roomd, Hosts: 1, Gateways: 1, Data: data})
 	c, host := crowdOn(ctx, t, cl, "ledger-journal", 40, 1, 10), cl.Hosts[0]
-	db, err := sql.Open("sqlite", "file:"+filepath.Join(data, sqlitestore.FileName)+"?mode=ro&_pragma=busy_timeout(5000)")
+	db, err := sql.Open("sqlite", "file:"+filepath.Join(data, sqlitestore.FileName)+"?_pragma=busy_timeout(5000)")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -42,17 +42,29 @@ func (r release) shareSQLite(t *testing.T) {
 		host.Signal(syscall.SIGKILL)
 		startAgain(ctx, t, host)
 	}
-	for _, goBack := range []func(){crash, inPlace} {
-		install(t, program(t, "test/programs/roomd"), roomd)
-		inPlace()
-		wait.Until(t, "spooled rooms", func() bool {
+	awaitRoomsIn := func(table string) {
+		wait.Until(t, "rooms in "+table, func() bool {
 			var n int
-			return db.QueryRowContext(ctx, "SELECT count(*) FROM spooled").Scan(&n) == nil && n >= 20
+			return db.QueryRowContext(ctx, "SELECT count(*) FROM "+table).Scan(&n) == nil && n >= 20
 		})
-		install(t, r.roomd, roomd)
-		goBack()
+	}
+	replace := func(with string, restart func()) {
+		install(t, with, roomd)
+		restart()
 		met(ctx, t, cl)
 	}
+	for _, restart := range []func(){crash, inPlace} {
+		awaitRoomsIn("spooled")
+		replace(program(t, "test/programs/roomd"), restart)
+		awaitRoomsIn("room WHERE seq > 0 AND name NOT IN (SELECT name FROM spooled)")
+		replace(r.roomd, restart)
+	}
+	replace(program(t, "test/programs/roomd"), inPlace)
+	if _, err := db.ExecContext(ctx, "UPDATE lease SET seen = seen - 3600000 WHERE NOT logs"); err != nil { // an hour later
+		t.Fatal(err)
+	}
+	awaitRoomsIn("_logged")
+	replace(r.roomd, inPlace)
 	if c.finish(ctx, t); c.rec.rewinds > 0 {
 		t.Errorf("rooms were rolled back: %s", c.rec.summary())
 	}

@@ -190,7 +190,6 @@ func TestRelease(t *testing.T) {
 	t.Run("in flight", func(t *testing.T) { t.Parallel(); last.rollInFlight(t) })
 	t.Run("roll", func(t *testing.T) { t.Parallel(); last.roll(t) })
 	t.Run("SQLite", func(t *testing.T) { t.Parallel(); last.shareSQLite(t) })
-	t.Run("SQLite ring", func(t *testing.T) { t.Parallel(); last.readRing(t) })
 	t.Run("messages", func(t *testing.T) { t.Parallel(); last.rollMessages(t) })
 	t.Run("transfers", func(t *testing.T) { t.Parallel(); last.transfersBeside(t) })
 	t.Run("spectators and alarms", func(t *testing.T) { t.Parallel(); last.rollTower(t) })

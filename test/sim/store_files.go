@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"time"
 
@@ -22,10 +23,13 @@ import (
 // is not before durable.
 func (s *simulation) verifyFiles(where, dir string, log *writeLog, durable simdisk.Position) {
 	writes := log.list()
+	withLogs := s.sqlite.newDir() // an export moves their records to the rows
+	mustWork(os.CopyFS(withLogs, os.DirFS(dir)))
 	stored, err := exportRooms(dir)
 	if err == nil {
-		err = compareLoads(dir, stored)
+		err = compareLoads(withLogs, stored)
 	}
+	mustWork(os.RemoveAll(withLogs))
 	if err != nil {
 		s.failf(sqlitestore.FileName, "%s: %v", where, err)
 		return
@@ -112,7 +116,7 @@ func exportRooms(dir string) (stored map[wire.RoomID]storedRoom, err error) {
 	return stored, err
 }
 
-// compareLoads checks that loading the rooms yields what was exported. The one reads the spool in Go, and the other in SQL.
+// compareLoads checks that loading the rooms yields what was exported.
 func compareLoads(dir string, exported map[wire.RoomID]storedRoom) error {
 	s, err := sqlitestore.OpenReadOnly(context.Background(), dir, sqlitestore.Config{})
 	if err != nil {

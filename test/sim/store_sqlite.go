@@ -109,7 +109,7 @@ func (b *sqliteBackend) close() {
 			if err := s.Damage(); err != nil {
 				b.s.failf(sqlitestore.FileName, "%v", err)
 			}
-			_ = s.Shut() // it closes the files, but cannot apply its spool
+			_ = s.Shut() // it closes the files, but cannot empty its log
 		}
 		boot.disk.Unmount()
 		stats := boot.disk.Stats()
@@ -184,7 +184,7 @@ func (c *sqliteConnection) open(ctx context.Context) (*sqlitestore.Store, error)
 	return s, nil
 }
 
-// Shut leaves the spool of a killed process for the others to apply.
+// Shut leaves the log of a killed process for the others to read.
 func (c *sqliteConnection) Shut() error {
 	c.turn <- struct{}{}
 	defer func() { <-c.turn }()

@@ -10,7 +10,7 @@ func TestSQLite(t *testing.T) {
 	} {
 		t.Run(c.faults[0], func(t *testing.T) {
 			o := run(t, scenario{Seed: 1, Hosts: 2, Workloads: []string{"registers", "deploys"}, Faults: c.faults})
-			for _, effect := range append(c.effects, "sqlitestore: records overwrite a half of the ring") {
+			for _, effect := range append(c.effects, "sqlitestore: a flush frees a file of a log") {
 				if !t.Failed() && o.Counts[effect] == 0 {
 					t.Errorf("the simulation had no %s", effect)
 				}

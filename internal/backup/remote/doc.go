@@ -17,7 +17,7 @@
 //   - The base has all rows. A new one is written in short transactions beside the backups, once the summaries are as large
 //     as the last base, or that is a week old.
 //   - A summary has an hour's changes, and replaces that hour's other layers.
-//   - The other layers have a minute's changes, with the spool applied. Each is read in one transaction, which makes the
+//   - The other layers have a minute's changes, with the hosts' logs applied. Each is read at one instant, which makes the
 //     backup consistent.
 //
 // With Redis, the layers are those of a SQLite copy, which package mirror brings up to date before each backup.
@@ -27,7 +27,7 @@
 //
 // # Why not another tool
 //
-// Litestream (0.5) has no encryption of its own. It copies the pages of the write-ahead log, most of which hold the spool's
-// short-lived writes, and cannot tell a damaged room from a changed one. Redis's own snapshots need the right to replicate, which
+// Litestream (0.5) has no encryption of its own. It copies the pages of the write-ahead log, and so misses what is in the
+// hosts' logs, and it cannot tell a damaged room from a changed one. Redis's own snapshots need the right to replicate, which
 // managed services withhold, and would transfer the whole store each minute.
 package remote

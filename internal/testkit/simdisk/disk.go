@@ -1,5 +1,5 @@
-// Package simdisk puts a disk with faults under the SQLite databases of a directory. It can be full, tear writes, sync
-// slowly or not at all, and lose power.
+// Package simdisk puts a disk with faults under the SQLite databases and the log files of a directory. It can be full, tear
+// writes, sync slowly or not at all, and lose power.
 //
 // The directory's real files play the part of the kernel's cache, so reads, locks and shared memory work as usual. A [Disk]
 // keeps what has been synced, and the writes since. It takes the creation and the deletion of a file to be durable at once.
@@ -27,7 +27,12 @@ type Fault struct {
 	CopyOnWrite bool          // with Full: all others do too
 	TearOneIn   int           // one in so many writes stops at a random sector, and fails
 	SyncTime    time.Duration // that each sync takes
-	FailSyncsOf string        // a base name; as on Linux, no later sync makes up for one that has failed
+	FailSyncsOf string        // a pattern for base names; as on Linux, no later sync makes up for one that has failed
+}
+
+func (f *Fault) failsSyncOf(name string) bool {
+	matches, _ := filepath.Match(f.FailSyncsOf, name) // a bad pattern matches nothing
+	return matches
 }
 
 // Stats counts the operations that faults have hit.
@@ -193,7 +198,7 @@ func (d *Disk) sync(name string) bool {
 	if !d.survivesLocked() {
 		return false
 	}
-	if slices.ContainsFunc(d.faults, func(f *Fault) bool { return f.FailSyncsOf == name }) {
+	if slices.ContainsFunc(d.faults, func(f *Fault) bool { return f.failsSyncOf(name) }) {
 		d.stats.FailedSyncs++
 		d.fileLocked(name).pending = nil
 		return false
