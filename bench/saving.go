@@ -20,7 +20,7 @@ type savingRun struct {
 	baselineName             string // of the template
 	ours, released, colyseus network.System
 	tables, markets, farms   int
-	rows, changed            int
+	rows, changed, hosts     int
 	durability               string // empty for each game's own
 }
 
@@ -45,6 +45,7 @@ func savingCommand(r *runner, f *flags) action {
 	f.require("duration", "at least 3s", func() bool { return s.duration >= 3*time.Second })
 	f.intVar(&s.from, "players", 500, 10, "players of the world")
 	f.intVar(&s.tables, "tables", 1000, 1, "number of tables")
+	f.intVar(&s.hosts, "hosts", 1, 1, "hosts of a server with tables, markets or farms")
 	f.intVar(&s.markets, "markets", 150, 1, "number of markets")
 	f.intVar(&s.farms, "farms", 1, 1, "number of farms")
 	f.intVar(&s.rows, "rows", 20_000, 1, "rows of a farm")
@@ -83,7 +84,8 @@ func (s *savingRun) parts() []savingPart {
 		{"world", s.buildWorlds, s.compareWorld},
 		turns("tables", "table", false, &s.released),
 		turns("tables-redis", "table", true, &s.released),
-		turns("tables-colyseus", "table", true, &s.colyseus),
+		turns("tables-colyseus", "table", false, &s.colyseus),
+		turns("tables-redis-colyseus", "table", true, &s.colyseus),
 		turns("farm", "farm", false, &s.released),
 		turns("farm-redis", "farm", true, &s.released),
 		turns("farm-colyseus", "farm", true, &s.colyseus),

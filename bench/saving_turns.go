@@ -3,11 +3,13 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -47,6 +49,7 @@ func (s *savingRun) turnsOf(game string, redis bool) turns {
 
 // moveCost is what a server and its Redis need for a move, with all that they do between moves.
 type moveCost struct {
+	moves                    float64 // that were measured
 	cpu                      float64 // µs
 	disk, toRedis, toPlayers float64 // bytes
 	p50, p99                 float64 // ms
@@ -72,11 +75,22 @@ func (s *savingRun) compareTurns(ctx context.Context, part string, load turns, b
 	if err := cluster.Sleep(ctx, turnsWarmUp); err != nil {
 		return err
 	}
+	kernelBefore := kernelThreadsTime()
 	if err := onEach(both, func(t *turnsServer) error { return t.measure(ctx, load, s.duration) }); err != nil {
 		return err
 	}
+	kernel := kernelThreadsTime() - kernelBefore
 	s.addMoveCosts(part, load, ours.cost, theirs.cost, baseline.Name)
-	return nil
+	if load.redis {
+		return nil
+	}
+	if baseline.Client == network.Colyseus { // whose Redis syncs only once a second
+		s.add(part+": CPU per move with all kernel threads, µs", ours.cost.cpu+1e6*kernel.Seconds()/ours.cost.moves).by(baseline.Name, theirs.cost.cpu)
+	}
+	sync, err := timeSmallSyncs(s.dir)
+	s.add(part+": a move, p50, in syncs of this disk", ours.cost.p50/ms(sync))
+	s.add(part+": a sync of this disk, ms", ms(sync))
+	return err
 }
 
 func (s *savingRun) addMoveCosts(part string, load turns, ours, theirs moveCost, baseline string) {
@@ -121,7 +135,10 @@ type turnsServer struct {
 func (s *savingRun) startTurns(ctx context.Context, t *turnsServer, onRedis bool) (err error) {
 	if t.system.Client != network.Colyseus {
 		settings := s.sideBySide()
-		settings.redis = onRedis
+		settings.redis, settings.args = onRedis, append(settings.args, "--hosts", strconv.Itoa(s.hosts))
+		if !onRedis && syncsOnRequest(ctx, t.system.Game) {
+			settings.args = append(settings.args, "--sync", "always")
+		}
 		if t.server, err = s.newServer(ctx, t.system.Game, settings); err != nil {
 			t.server = nil // it has stopped
 		}
@@ -143,6 +160,12 @@ func (s *savingRun) startTurns(ctx context.Context, t *turnsServer, onRedis bool
 	}
 	t.server.Processes = append(t.server.Processes, p)
 	return p.AwaitPort(ctx, addr)
+}
+
+// syncsOnRequest reports whether a game is of a release that confirms writes before they are synced, unless it is told not to.
+func syncsOnRequest(ctx context.Context, game string) bool {
+	help, _ := exec.CommandContext(ctx, game, "serve", "--help").CombinedOutput() // starting it reports any failure
+	return bytes.Contains(help, []byte("--sync "))
 }
 
 func (t *turnsServer) stop() (err error) {
@@ -189,7 +212,7 @@ func (t *turnsServer) measure(ctx context.Context, load turns, duration time.Dur
 		return fmt.Errorf("%d rooms have made only %.0f moves", load.rooms, moves)
 	}
 	t.cost = moveCost{
-		cpu: 1e6 * cpu[0].Seconds() / moves, disk: written / moves, toRedis: (redisAfter - redisBefore) / moves,
+		moves: moves, cpu: 1e6 * cpu[0].Seconds() / moves, disk: written / moves, toRedis: (redisAfter - redisBefore) / moves,
 		toPlayers: float64(played.Bytes) / moves, p50: percentile(played.Latencies, 50), p99: percentile(played.Latencies, 99),
 		memoryKiB: t.server.sum("status", "RssAnon:") / float64(load.rooms),
 	}
