@@ -116,6 +116,19 @@ func TestIdleMembersAreMeasuredOnlyOnRequest(t *testing.T) {
 	})
 }
 
+func TestRareOutputGetsRarePings(t *testing.T) {
+	simulate(t, func(t testing.TB) {
+		n, l := listenIn(t, wire.Minor)
+		for range 30 {
+			time.Sleep(3 * time.Second)
+			l.play(40*time.Millisecond, 100*time.Millisecond)
+		}
+		if pings := l.pings.Load(); pings != 3 || n.recorded(history.RoundTrip) == "" {
+			t.Errorf("%d pings for 30 messages, want 3; round trips: %q", pings, n.recorded(history.RoundTrip))
+		}
+	})
+}
+
 func TestMissingPongsAreLagOnlyIfTheClientSendsAny(t *testing.T) {
 	for answers, want := range map[bool]string{false: "", true: "cause: the player's connection (the client did not respond)"} {
 		t.Run(fmt.Sprint(answers), func(t *testing.T) {

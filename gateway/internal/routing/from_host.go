@@ -111,7 +111,7 @@ func (r *route) fanOutLocked(out *peer.Output) {
 	if !isState {
 		r.lastMessage = lastMessage{out.Epoch, time.Since(r.router.start)}
 	}
-	n, round := 0, uint16(r.router.lag.round.Load())
+	n, round := 0, uint8(r.router.lag.round.Load())
 	to := func(s *session) {
 		switch {
 		case isState && !s.admits(&piece):
@@ -196,7 +196,7 @@ func (rt *Router) onAcks(from *link.Link, body []byte) {
 		return
 	}
 	defer r.mu.RUnlock()
-	round := uint16(rt.lag.round.Load())
+	round := uint8(rt.lag.round.Load())
 	err := peer.DecodeAcks(body, func(_ wire.Handle, _ wire.Epoch, a peer.MemberAck) {
 		if s := r.liveSessionLocked(a.Member); s != nil {
 			r.host.batch.Put(&s.conn.Conn, socket.AckFrame(wire.Ack{Handle: r.handle, Applied: a.Applied, Durable: a.Durable, Count: a.Count}))

@@ -142,7 +142,7 @@ func (r *route) attachedLocked(w peer.Who, facts wire.Attach, departed bool) {
 	s.generation, s.incarnation, s.departed = w.Generation, facts.Incarnation, departed
 	s.at = wire.Position{Epoch: facts.Epoch, Seq: facts.Seq}
 	r.setStateLocked(s, live)
-	s.probeRound = uint16(r.router.lag.round.Load()) + probeRounds
+	s.probeRound = uint8(r.router.lag.round.Load()) + probeRounds
 	s.noteAttached(was, facts, j != nil && j.why == peer.WhyResume)
 	r.sendAttachedLocked(s, facts, j)
 	r.startStateLocked(s, facts.Shares, j != nil)

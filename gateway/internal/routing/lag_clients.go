@@ -12,6 +12,7 @@ import (
 // write of a room's output, and waits behind it. So a connection without output costs nothing.
 const (
 	probeRounds     = 2   // seconds between two pings of a connection
+	probeFrames     = 10  // of output between them, because a pong costs the gateway more than a frame
 	maxProbeRate    = 200 // pings per second; beyond that they are further apart
 	maxProbeRounds  = 60
 	unansweredAfter = 2 * time.Second // until a missing pong is lag; by then it is known whether the gateway is cut off
@@ -66,19 +67,27 @@ func (t *roundTrips) add(rtt, now time.Duration) (report bool) {
 	return t.reported == 0 || since >= history.RoundTripInterval || changed && since >= reportChangeAfter
 }
 
-// probeDue reports whether the session's output should be followed by a ping. Round numbers wrap around.
-func (s *session) probeDue(round uint16) bool { return s.probeRound-round-1 >= maxProbeRounds }
+// probeDue counts a frame of the session's output, and reports whether a ping should follow it. Round numbers wrap around, which
+// can delay the first ping after minutes of silence by up to maxProbeRounds.
+func (s *session) probeDue(round uint8) bool {
+	if s.probeAfter > 0 {
+		s.probeAfter--
+		return false
+	}
+	return s.probeRound-round-1 >= maxProbeRounds
+}
 
 // probeLocked queues a ping behind a session's output. The caller is the link's reader.
-func (r *route) probeLocked(s *session, round uint16) {
+func (r *route) probeLocked(s *session, round uint8) {
 	w := &r.router.lag
 	if w.log == nil {
 		s.probeRound = round + maxProbeRounds
 		return
 	}
 	now := time.Now()
+	s.probeAfter = probeFrames - 1
 	w.mu.Lock()
-	s.probeRound = round + uint16(min(max(probeRounds, len(w.trips)/maxProbeRate), maxProbeRounds))
+	s.probeRound = round + uint8(min(max(probeRounds, len(w.trips)/maxProbeRate), maxProbeRounds))
 	w.linkLocked(r.host).used = now
 	w.mu.Unlock()
 	w.ping(s.conn, now, &r.host.batch)

@@ -207,7 +207,7 @@ func TestSessionsAreSmall(t *testing.T) {
 }
 
 func TestProbeRoundsWrapAround(t *testing.T) {
-	for round, due := range map[uint16]bool{0xffff: false, 0: false, 1: true, 2: true, 0x8000: true} {
+	for round, due := range map[uint8]bool{0xff: false, 0: false, 1: true, 2: true, 0x80: true} {
 		if s := (session{probeRound: 1}); s.probeDue(round) != due {
 			t.Errorf("round %#x: want %v", round, due)
 		}

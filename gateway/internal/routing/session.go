@@ -55,7 +55,8 @@ type session struct {
 	member     wire.MemberID   // static
 	state      sessionState    // guarded by route.mu
 	departed   bool            // see departedEpoch; guarded by route.mu
-	probeRound uint16          // the lagWatch's round of its next ping; guarded like at
+	probeRound uint8           // the lagWatch's round of its next ping; guarded like at, as is probeAfter
+	probeAfter uint8           // frames of output that must precede that ping
 	generation wire.Generation // guarded by route.mu
 	conn       *Client         // static
 	at         wire.Position   // of the last reliable message queued for its socket; guarded by route.mu
