@@ -85,7 +85,7 @@ type Node struct {
 	Ops        string   // its operations address
 	Build      string   // its program's version
 	Executable string   // tells builds of one version apart, as in version.Identity; may be empty
-	Release    int      // of Limpet: N for version 0.N.x, or 0 up to 0.12.0
+	Release    int      // of Limpet: N for version 0.N.x, or 0 if it is unknown
 	Kinds      []string // kinds that it serves, sorted; hosts only
 
 	Placements map[string]string // placement strategy of each kind that is not placed by load

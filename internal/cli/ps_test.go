@@ -37,10 +37,10 @@ func TestPsBeginsWithWhatIsWrong(t *testing.T) {
 		const token = "operators-token-for-tests"
 		answers := map[string]string{"/v1/cluster": overview, "/v1/health": verdictJSON}
 		var rooms atomic.Value
-		var older atomic.Bool // the node is of the first release, which gives no verdict
+		var noVerdict atomic.Bool // the node gives no verdict
 		ops := localnet.NewServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			answer := answers[r.URL.Path]
-			if answer == "" || answer == verdictJSON && older.Load() || !opshttp.BearerIs(r, []byte(token)) {
+			if answer == "" || answer == verdictJSON && noVerdict.Load() || !opshttp.BearerIs(r, []byte(token)) {
 				opshttp.WriteError(w, http.StatusUnauthorized, "no")
 				return
 			}
@@ -91,7 +91,7 @@ func TestPsBeginsWithWhatIsWrong(t *testing.T) {
 			t.Errorf("without a token: status %d, says %s", status, errOut)
 		}
 
-		older.Store(true)
+		noVerdict.Store(true)
 		status, out, _ = say(ask...)
 		if status != 3 || !strings.Contains(out, "Nodes are not responding\n  host-2: connection refused") || !strings.Contains(out, "host-2  no answer") ||
 			!strings.Contains(out, "host-1: 1h0m0s behind") {

@@ -28,7 +28,7 @@ func (o *psFlags) verdict(ctx context.Context) (v verdict) {
 	return v
 }
 
-// learn derives the node states from the overview, for clusters of the first release, which have no health report.
+// learn derives the node states from the overview, if the request for the health report has failed.
 func (v *verdict) learn(o *api.Overview) {
 	for _, r := range slices.Concat(o.Gateways, o.Hosts) {
 		status := api.StatusOK

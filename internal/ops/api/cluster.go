@@ -72,7 +72,7 @@ type NodeReport struct {
 	Rooms        []RoomReport `json:"rooms,omitempty"`
 	RoomsLeftOff int          `json:"rooms_left_off,omitempty"`
 
-	Health *NodeHealth `json:"health,omitempty"` // nil from a node of the first release
+	Health *NodeHealth `json:"health,omitempty"`
 
 	Backups *Backups `json:"backups,omitempty"` // from the gateway of serve, or else from hosts on Redis
 

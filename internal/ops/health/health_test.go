@@ -143,11 +143,6 @@ func TestVerdictComparesNodes(t *testing.T) {
 		len(h.Hints) != 1 || h.Hints[0].Detail != "tug" {
 		t.Errorf("a player asks for an unknown kind: %+v", h)
 	}
-	old := host("host-2", "a", 3, "k1")
-	old.Value.Health, old.Value.Warnings = nil, map[string]string{"clock": "1h0m0s behind", "other stores": "host-1"}
-	if got, want := codes(gate, one, old), "stores_differ host-2; clock_off host-2; "; got != want {
-		t.Errorf("with a node of the first release: got %s, want %s", got, want)
-	}
 	one.Value.Draining = true
 	died := host("host-2", "a", 3, "k1")
 	died.Value.Health.Gone = []api.GoneNode{{Node: "host-9#0000000000000001", Role: "host", Kinds: []string{"arena"}, Died: true}}

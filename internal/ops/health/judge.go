@@ -58,7 +58,7 @@ func (j *verdict) addReport(a *dispatch.Result[api.NodeReport]) {
 	if a.Err != nil {
 		j.add(NodeSilent.On(a.Node.ID.Name(), dispatch.Reason(a.Err)))
 	} else {
-		n := reportingNode{a.Node, &a.Value, healthOf(a.Node, &a.Value)}
+		n := reportingNode{a.Node, &a.Value, healthOf(&a.Value)}
 		status = n.health.Status
 		j.Answered++
 		j.reporting = append(j.reporting, n)
@@ -88,27 +88,16 @@ func stateOf(id directory.NodeID, role, status string) api.NodeState {
 	return api.NodeState{Node: string(id), Name: id.Name(), Role: role, Status: status}
 }
 
-// healthOf returns a node's own assessment. Nodes of the first release send none, so it is derived from their reports.
-func healthOf(n *directory.Node, r *api.NodeReport) api.NodeHealth {
-	switch {
-	case r.Health != nil && (r.Health.Status != api.StatusOK || !r.Draining):
-		return *r.Health
-	case r.Health != nil: // its last check predates the drain
-		h := *r.Health
+// healthOf returns a node's own assessment.
+func healthOf(r *api.NodeReport) api.NodeHealth {
+	h := *cmp.Or(r.Health, &api.NodeHealth{Status: api.StatusOK})
+	if h.Status == api.StatusOK && r.Draining { // its last check predates the drain
 		h.Status = api.StatusDraining
-		return h
 	}
-	h := api.NodeHealth{Status: api.StatusOK, Problems: Warned(r)}
-	if r.Draining {
-		h.Status = api.StatusDraining
-	} else if n.Load.Full {
-		h.Status = HostsFull.Status
-	}
-	h.Status = statusWith(h.Status, h.Problems)
 	return h
 }
 
-// Warned converts a report's warnings to problems. Nodes of the first release report no others.
+// Warned converts a report's warnings to problems, for a caller that has got no verdict.
 func Warned(r *api.NodeReport) (all []api.Problem) {
 	known := map[string]*Condition{"clock": ClockOff, "other stores": StoresDiffer}
 	for _, about := range slices.Sorted(maps.Keys(r.Warnings)) {
