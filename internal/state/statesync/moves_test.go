@@ -32,16 +32,16 @@ func edit[T any](rng *rand.Rand, list []T, fresh func() T) []T {
 	for range rng.IntN(5) {
 		rows, at := some(), rng.IntN(len(list)+1)
 		gone := min(len(rows), len(list)-at)
-		switch op := rng.IntN(7); {
-		case op == 0:
+		switch rng.IntN(7) {
+		case 0:
 			list = append(list, rows...)[len(rows):]
-		case op == 1:
+		case 1:
 			list = slices.Insert(list, 0, rows...)[:len(list)]
-		case op == 2:
+		case 2:
 			list = slices.Delete(list, at, at+gone)
-		case op == 3:
+		case 3:
 			list = slices.Replace(list, at, at+gone, rows[:gone]...)
-		case op == 4:
+		case 4:
 			moved := slices.Clone(list[at : at+gone])
 			list = slices.Delete(list, at, at+gone)
 			list = slices.Insert(list, rng.IntN(len(list)+1), moved...)
