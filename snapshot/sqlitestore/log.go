@@ -48,6 +48,7 @@ type hostLog struct {
 	running sync.WaitGroup         // the goroutines of all that this process has had
 
 	closing          atomic.Bool
+	paused           atomic.Bool
 	besideRelease013 atomic.Bool
 
 	writes map[wire.RoomID]int // to rows, since the last flush
@@ -98,7 +99,9 @@ func (h *hostLog) wrote(tx *conn, d *draft) error {
 }
 
 // isShunned reports whether all rooms must leave their logs. It may be called at any time.
-func (h *hostLog) isShunned() bool { return h.closing.Load() || h.besideRelease013.Load() }
+func (h *hostLog) isShunned() bool {
+	return h.closing.Load() || h.paused.Load() || h.besideRelease013.Load()
+}
 
 // begin begins a log. If it cannot create the files it returns none, because writes can still go to the rows.
 func (h *hostLog) begin(tx *conn) (*ownLog, error) {

@@ -284,6 +284,10 @@ func TestFlushIsSpreadOut(t *testing.T) {
 func TestLogIsRetiredAfterItsProcess(t *testing.T) {
 	for name, end := range map[string]func(t *testing.T, s, other *Store){
 		"shuts": func(t *testing.T, s, _ *Store) { must(t, s.Shut()) },
+		"has paused it": func(t *testing.T, s, _ *Store) {
+			_, err := s.PauseLog(t.Context())
+			must(t, err)
+		},
 		"has crashed": func(t *testing.T, s, other *Store) {
 			crash(t, s)
 			time.Sleep(abandonedAfter + time.Second)

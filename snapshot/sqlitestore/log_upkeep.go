@@ -65,6 +65,19 @@ func (s *Store) tendIfDue(urgent bool) {
 	})
 }
 
+// PauseLog moves the rooms of this process's log, and of sealed ones, to the database. Writes go there until resume is called, even
+// after an error. A process that is about to replace itself thus spares its successor that work, for which the rooms would wait.
+func (s *Store) PauseLog(ctx context.Context) (resume func(), err error) {
+	s.hostLog.paused.Store(true)
+	if l := s.hostLog.own.Load(); l != nil {
+		err = s.retire(ctx, l.id)
+	}
+	if err == nil {
+		err = s.tidy(ctx, false)
+	}
+	return func() { s.hostLog.paused.Store(false) }, err
+}
+
 // closeLog ends the upkeep, and leaves all rooms of this process in their rows.
 func (s *Store) closeLog() (err error) {
 	s.upkeep.mu.Lock()
