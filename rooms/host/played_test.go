@@ -3,7 +3,6 @@ package host
 import (
 	"bytes"
 	"context"
-	"database/sql"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -169,12 +168,7 @@ func playOut(t *testing.T, kind rooms.Kind, moves []int) (dir string, room wire.
 func copied(t *testing.T, dir string) string {
 	t.Helper()
 	to := t.TempDir()
-	db, err := sql.Open("sqlite", filepath.Join(dir, sqlitestore.FileName)+"?_pragma=busy_timeout(5000)")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer db.Close()
-	if _, err := db.Exec("VACUUM INTO ?", filepath.Join(to, sqlitestore.FileName)); err != nil {
+	if err := sqlitestore.Backup(t.Context(), dir, filepath.Join(to, sqlitestore.FileName)); err != nil {
 		t.Fatal(err)
 	}
 	return to
