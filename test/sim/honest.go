@@ -17,7 +17,7 @@ const (
 
 	maxCooldown = 8 * time.Second
 	maxUnseen   = 500 * time.Millisecond
-	// maxHonestWait is how long a player on a good line may wait: a lease's end, and the room's wait for the others.
+	// maxHonestWait is how long a player on a good line may wait for one recovery: a lease's end, and the room's wait for the others.
 	maxHonestWait = 6 * time.Second
 )
 
@@ -35,6 +35,9 @@ type honestDay struct {
 	ticks   int           // the highest that any instance has run
 	burstAt time.Time     // when it did
 	burst   time.Duration // the game's time that has passed at that moment
+
+	// The host's crash, and the village's first panic after it. Each begins a recovery with its own wait for the others.
+	crashedAt, panickedAt time.Time
 }
 
 func newHonestDay(s *simulation, r random) workload {
@@ -43,6 +46,35 @@ func newHonestDay(s *simulation, r random) workload {
 
 // calmSince reports whether nothing but the day's own events has happened since a time.
 func (w *honestDay) calmSince(t time.Time) bool { return w.s.delayFaults.noneSince(t) }
+
+// crashes records that the village's host is about to crash.
+func (w *honestDay) crashes() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.crashedAt = time.Now()
+}
+
+// panics records that the village is about to panic.
+func (w *honestDay) panics() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !w.crashedAt.IsZero() && w.panickedAt.IsZero() {
+		w.panickedAt = time.Now()
+	}
+}
+
+// longestWait returns the longest part of a wait: before the crash, in its recovery, or after a panic has followed that.
+// Other panics do not divide a wait, so a series of them cannot hold a player up unnoticed.
+func (w *honestDay) longestWait(from, to time.Time) (longest time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, at := range []time.Time{w.crashedAt, w.panickedAt} {
+		if at.After(from) {
+			longest, from = max(longest, at.Sub(from)), at
+		}
+	}
+	return max(longest, to.Sub(from))
+}
 
 // ticked checks G18. New ticks that run at the same moment as the one before them were seen by nobody.
 func (w *honestDay) ticked(room string, n int, dt time.Duration) {
@@ -142,7 +174,7 @@ func (v *villager) promptly(what string, f func() error) bool {
 	began := time.Now()
 	err := f()
 	took := time.Since(began)
-	if err != nil || (took > maxHonestWait && v.w.calmSince(began)) {
+	if err != nil || (v.w.longestWait(began, time.Now()) > maxHonestWait && v.w.calmSince(began)) {
 		v.s.failf(v.name, "G21: her %s has taken %v (error: %v)", what, took, err)
 	}
 	return err == nil

@@ -45,6 +45,13 @@ func (v *village) tread(user string, x float64) error {
 	return nil
 }
 
+func (v *village) step(m rooms.Member, x float64) error {
+	if x >= villageWidth {
+		v.w.panics()
+	}
+	return v.tread(m.User(), x)
+}
+
 func (v *village) count(_ rooms.Room, m rooms.Member, _ countSteps) (int, error) {
 	return v.state.Steps[m.User()], nil
 }
@@ -69,16 +76,16 @@ func walkRoute(build int) rooms.Route {
 			X    float64
 			Mood int
 		}
-		return rooms.OnInput(func(v *village, _ rooms.Room, m rooms.Member, in walk) error { return v.tread(m.User(), in.X) })
+		return rooms.OnInput(func(v *village, _ rooms.Room, m rooms.Member, in walk) error { return v.step(m, in.X) })
 	case 1:
 		type walk struct{ X float64 }
-		return rooms.OnInput(func(v *village, _ rooms.Room, m rooms.Member, in walk) error { return v.tread(m.User(), in.X) })
+		return rooms.OnInput(func(v *village, _ rooms.Room, m rooms.Member, in walk) error { return v.step(m, in.X) })
 	}
 	type walk struct {
 		Hat string
 		X   float64
 	}
-	return rooms.OnInput(func(v *village, _ rooms.Room, m rooms.Member, in walk) error { return v.tread(m.User(), in.X) })
+	return rooms.OnInput(func(v *village, _ rooms.Room, m rooms.Member, in walk) error { return v.step(m, in.X) })
 }
 
 func (w *honestDay) kinds(p *process) []rooms.Kind {

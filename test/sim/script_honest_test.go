@@ -34,6 +34,7 @@ func TestScriptedHonestDay(t *testing.T) {
 				var host *node
 				eventually(time.Minute, func() bool { host = s.hostOf(villageRoom); return host != nil })
 				s.faultf("power off %s", host.name)
+				w.crashes()
 				s.current(host).powerOff()
 				s.partition(10*time.Second, func(from, to string) bool { return from == host.ip || to == host.ip })
 				s.start(host)
@@ -45,5 +46,21 @@ func TestScriptedHonestDay(t *testing.T) {
 				time.Sleep(30 * time.Second)
 			})
 		})
+	}
+}
+
+func TestHonestWaitIsJudgedByRecovery(t *testing.T) {
+	at := func(ms int64) time.Time { return time.UnixMilli(ms) }
+	w := &honestDay{crashedAt: at(76_250), panickedAt: at(81_910)}
+	w.panics() // only the first after the crash counts
+	for _, c := range []struct{ from, to, want int64 }{
+		{75_830, 82_510, 5_660}, // a crash between two panics
+		{69_000, 82_510, 7_250},
+		{75_830, 89_000, 7_090},
+		{90_000, 97_000, 7_000},
+	} {
+		if got := w.longestWait(at(c.from), at(c.to)).Milliseconds(); got != c.want {
+			t.Errorf("from %d to %d: %d ms, want %d", c.from, c.to, got, c.want)
+		}
 	}
 }
