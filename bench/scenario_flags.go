@@ -40,7 +40,7 @@ func (r *runner) scenarioFlags(f *flags, scenario string, adjust func(*plan), me
 	f.rangeVar(&p.Size, "size", p.Size, state.MinSize, maxSize, "state size in bytes")
 	f.rangeVar(&p.Messages, "messages", p.Messages, 1, 1<<10, "states per tick")
 	f.DurationVar(&p.Duration, "duration", p.Duration, "duration of the measurement")
-	f.DurationVar(&p.Heartbeat, "heartbeat", 0, "the gateway's --heartbeat: idle clients only answer its pings, as the JavaScript client does; 0: they ping every 15 s")
+	f.DurationVar(&p.Heartbeat, "heartbeat", 0, "the gateway's --heartbeat: idle clients only answer its pings, as a hidden page does; 0: they ping every 15 s")
 	f.Float64Var(&p.Slow, "slow", p.Slow, "fraction of slow clients")
 	f.Float64Var(&p.Churn, "churn", p.Churn, "reconnects per second")
 	f.rangeVar(&p.Joining, "joining", p.Joining, 1, 1<<20, "concurrent connection attempts")

@@ -10,7 +10,6 @@ import (
 const (
 	quietAfter   = 500 * time.Millisecond  // silence after traffic, until a ping
 	repeatAfter  = time.Second             // from a pong to the next ping
-	activeFor    = 10 * time.Second        // from the last traffic until those pings stop
 	waitingFor   = 3200 * time.Millisecond // silence until a ping, while no message is expected
 	burstFor     = 250 * time.Millisecond  // messages within this time count as one
 	streamGap    = 1200 * time.Millisecond // the longest gap in a stream of messages
@@ -29,16 +28,15 @@ const (
 // liveness computes when a connection is asked for a sign of life, and when that is overdue. Its times are ages of the
 // connection, which are positive, so 0 stands for none.
 type liveness struct {
-	rtt         time.Duration    // the usual round trip
-	samples     [3]time.Duration // the last round trips that did not overlap, newest first
-	sampledAt   time.Duration    // until the first, rtt is that of the previous connection
-	heardAt     time.Duration
-	askedAt     time.Duration // the first ping since the last message
-	wokeAt      time.Duration // set by Wake, until a ping from then on is answered or overdue
-	pingAt      time.Duration // of the next ping, or never
-	activeUntil time.Duration
-	large       int // size of the last large message, until a later ping is answered
-	largeAt     time.Duration
+	rtt       time.Duration    // the usual round trip
+	samples   [3]time.Duration // the last round trips that did not overlap, newest first
+	sampledAt time.Duration    // until the first, rtt is that of the previous connection
+	heardAt   time.Duration
+	askedAt   time.Duration // the first ping since the last message
+	wokeAt    time.Duration // set by Wake, until a ping from then on is answered or overdue
+	pingAt    time.Duration // of the next ping, or never
+	large     int           // size of the last large message, until a later ping is answered
+	largeAt   time.Duration
 
 	burstAt      time.Duration // when the gateway's last burst of traffic began
 	gap          time.Duration // between its last two bursts
@@ -47,10 +45,7 @@ type liveness struct {
 
 // heard records a message from the gateway. isTraffic is false for a heartbeat.
 func (l *liveness) heard(now time.Duration, size int, isTraffic bool) {
-	l.heardAt, l.askedAt, l.pingAt = now, 0, never
-	if now < l.activeUntil {
-		l.pingAt = now + repeatAfter
-	}
+	l.heardAt, l.askedAt, l.pingAt = now, 0, now+repeatAfter
 	if isTraffic {
 		l.traffic(now, size)
 		l.expectNext(now)
@@ -72,7 +67,6 @@ func (l *liveness) expectNext(now time.Duration) {
 
 // traffic records bytes in either direction that are not a heartbeat.
 func (l *liveness) traffic(now time.Duration, size int) {
-	l.activeUntil = now + activeFor
 	l.pingAt = min(l.pingAt, now+quietAfter)
 	l.patientUntil = min(l.patientUntil, now+quietAfter)
 	if size > largeMessage {

@@ -22,9 +22,6 @@ func bubble(t *testing.T, change func(*fake)) *member {
 	return m
 }
 
-// untilIdle is longer than a client watches its connection closely after traffic.
-const untilIdle = 31 * time.Second
-
 func TestSilentConnectionIsPinged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := bubble(t, nil)
@@ -35,9 +32,9 @@ func TestSilentConnectionIsPinged(t *testing.T) {
 			defer m.conn.mu.Unlock()
 			return m.conn.pings
 		}
-		before := pingsAfter(untilIdle)
-		if pings := pingsAfter(61*time.Second) - before; pings < 6 || pings > 13 {
-			t.Errorf("%d pings in a minute with a heartbeat of 10s", pings)
+		before := pingsAfter(time.Minute)
+		if pings := pingsAfter(61*time.Second) - before; pings < 19 || pings > 20 {
+			t.Errorf("%d pings in 61s, want one every 3.2s", pings)
 		}
 		m.log.none(t)
 		if s := m.c.Stats(); !s.Connected || s.Tries != 1 {
@@ -49,7 +46,7 @@ func TestSilentConnectionIsPinged(t *testing.T) {
 func TestSilentGatewayIsGivenUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := bubble(t, nil)
-		time.Sleep(untilIdle)
+		time.Sleep(time.Minute)
 		m.conn.mu.Lock()
 		m.conn.mute = true
 		m.conn.mu.Unlock()

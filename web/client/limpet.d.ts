@@ -95,7 +95,7 @@ export interface ClientOptions {
   /**
    * Ping interval in milliseconds, limited to half of the gateway's heartbeat interval. By default it is 2000, and pings
    * pause while few messages arrive and `rtt` is not read. The gateway then keeps the connection alive.
-   * For 10 s after any traffic, a visible page also pings whenever the gateway is silent for longer than expected.
+   * A visible page that is in a room also pings whenever the gateway is silent for longer than expected, or for 3.2 s.
    */
   pingMs?: number;
 }

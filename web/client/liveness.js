@@ -1,6 +1,5 @@
 const QUIET_MS = 500; // of silence after traffic, until a ping
 const REPEAT_MS = 1_000; // from a pong to the next ping
-const ACTIVE_MS = 10_000; // after the last traffic, until those pings stop
 const WAITING_MS = 3_200; // of silence until a ping, while no message is expected
 const BURST_MS = 250; // messages within this time count as one
 const STREAM_MS = 1_200; // the longest gap in a stream of messages
@@ -40,7 +39,6 @@ export class Liveness {
   /** @type {?number} when the page woke, until a ping from that time on is answered or overdue */
   #wokeAt = null;
   #pingAt = Infinity;
-  #activeUntil = -Infinity;
   #burstAt; // when the gateway's last burst of traffic began
   #gap = 0; // between its last two bursts
   #patientUntil = -Infinity; // silence needs no ping until then, unless a reply is awaited
@@ -66,7 +64,7 @@ export class Liveness {
   heard(size, isTraffic) {
     const now = this.#heardAt = this.#env.now();
     this.#askedAt = null;
-    this.#pingAt = now < this.#activeUntil ? now + REPEAT_MS : Infinity;
+    this.#pingAt = now + REPEAT_MS;
     if (isTraffic) {
       this.traffic(size);
       this.#expectNext(now);
@@ -86,7 +84,6 @@ export class Liveness {
   /** Records a message in either direction that is not a heartbeat. @param {number} size */
   traffic(size) {
     const now = this.#env.now();
-    this.#activeUntil = now + ACTIVE_MS;
     this.#pingAt = Math.min(this.#pingAt, now + QUIET_MS);
     this.#patientUntil = Math.min(this.#patientUntil, now + QUIET_MS);
     if (size > LARGE) this.#large = { size, at: now };

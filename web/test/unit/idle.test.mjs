@@ -2,7 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { frame, harness, say } from './gateway.mjs';
 
-/** A member of a room in which nothing has happened for 30 s, behind a gateway that pings as the real one does. */
+// A visible page in a room pings by itself, as paths.test.mjs checks.
+const document = { visibilityState: 'hidden' };
+Object.assign(globalThis, { document });
+
+/** A hidden page in a room in which nothing has happened for 30 s, behind a gateway that pings as the real one does. */
 async function idle({ welcome, pongs = true, ...options } = {}) {
   const h = await harness(options), { socket, clock } = h;
   let heardAt = clock.time;
@@ -46,13 +50,19 @@ test('the first round trip after a pause replaces the average', async () => {
 for (const [what, use] of Object.entries({
   'rtt is read': (h) => h.client.rtt,
   'stats is read': (h) => h.client.stats,
-  'inputs get no ack': (h) => h.room.send('x'),
 })) {
   test(`pings resume while ${what}`, async () => {
     const h = await idle();
     assert.ok(await h.pings(9, () => use(h)) >= 4);
   });
 }
+
+test('a visible page pings every second while its inputs get no ack', async (t) => {
+  document.visibilityState = 'visible';
+  t.after(() => { document.visibilityState = 'hidden'; });
+  const h = await idle();
+  assert.ok(await h.pings(9, () => h.room.send('x')) >= 8);
+});
 
 for (const [what, options] of Object.entries({
   'pingMs is set': { pingMs: 2_000 },

@@ -81,10 +81,11 @@ for (const rtt of [20, 200, 600]) {
   });
 }
 
-test('a player who only waits learns of the silence within 4 s, or within a heartbeat once idle', async () => {
+test('a player who only waits learns of the silence within 4 s, also after minutes', async () => {
   const ticking = [50, 200, 500, 1_000].flatMap((tickMs) => [20_000, 20_300, 21_900].map((ms) => [ms, 1_900, { tickMs }]));
   const slow = [[21_200, 4_000, { tickMs: 3_000 }], [22_000, 4_000, { tickMs: 7_000 }]];
-  for (const [quietMs, most, options] of [[100, 2_000], [1_950, 4_000], [8_000, 4_000], [33_000, 12_000], [33_000, 2_000, { pingMs: 1_000 }], ...ticking, ...slow]) {
+  const waiting = [1_950, 8_000, 33_000, ...Array.from({ length: 12 }, (_, i) => 300_000 + 300 * i)].map((ms) => [ms, 4_000]);
+  for (const [quietMs, most, options] of [[100, 2_000], [33_000, 2_000, { pingMs: 1_000 }], ...waiting, ...ticking, ...slow]) {
     const p = await player(options);
     await p.clock.pass(quietMs);
     p.era++;
@@ -166,12 +167,12 @@ test('a page whose every timer is late still leaves a dead path', async () => {
   }
 });
 
-test('an idle page sends no pings, and a hidden one no extra ones', async (t) => {
+test('a waiting page pings only after 3.2 s of silence, and a hidden one sends no extra pings', async (t) => {
   const idle = await player();
   await idle.clock.pass(15_000);
   idle.pings = 0;
   await idle.clock.pass(120_000);
-  assert.equal(idle.pings, 0);
+  atMost(idle.pings, 120 / 3.2);
 
   setGlobal(t, 'document', { visibilityState: 'hidden' });
   const hidden = await player({ tickMs: 1_000 });

@@ -6,7 +6,6 @@ const _GameLoop := preload("game_loop.gd")
 
 const _QUIET_MS := 500.0 # of silence after traffic, until a ping
 const _REPEAT_MS := 1_000.0 # from a pong to the next ping
-const _ACTIVE_MS := 10_000.0 # after the last traffic, until those pings stop
 const _WAITING_MS := 3_200.0 # of silence until a ping, while no message is expected
 const _BURST_MS := 250.0 # messages within this time count as one
 const _STREAM_MS := 1_200.0 # the longest gap in a stream of messages
@@ -36,7 +35,6 @@ var _gap: float # between its last two bursts
 var _patient_until: float # silence needs no ping until then, unless a reply is awaited
 
 # By the real clock, like the echoes of pings.
-var _active_until := -INF
 var _large_at: float
 var _check_sent_at: float
 var _sampled_at := -INF # until the first, rtt may be that of another path
@@ -65,7 +63,7 @@ func heard(size: int, is_traffic: bool) -> void:
 	doubted = false
 	_heard_at = _loop.listened
 	_asked_at = INF
-	_ping_at = _heard_at + _REPEAT_MS if _loop.now() < _active_until else INF
+	_ping_at = _heard_at + _REPEAT_MS
 	if is_traffic:
 		traffic(size)
 		_expect_next(_heard_at)
@@ -83,7 +81,6 @@ func _expect_next(now: float) -> void:
 
 ## Records a message in either direction that is not a heartbeat.
 func traffic(size: int) -> void:
-	_active_until = _loop.now() + _ACTIVE_MS
 	_ping_at = minf(_ping_at, _loop.listened + _QUIET_MS)
 	_patient_until = minf(_patient_until, _loop.listened + _QUIET_MS)
 	if size > _LARGE:

@@ -11,7 +11,6 @@ namespace Limpet.Internal
     {
         const double QuietMs = 500; // of silence after traffic, until a ping
         const double RepeatMs = 1_000; // from a pong to the next ping
-        const double ActiveMs = 10_000; // after the last traffic, until those pings stop
         const double WaitingMs = 3_200; // of silence until a ping, while no message is expected
         const double BurstMs = 250; // messages within this time count as one
         const double StreamMs = 1_200; // the longest gap in a stream of messages
@@ -34,7 +33,7 @@ namespace Limpet.Internal
         double patientUntil; // silence needs no ping until then, unless a reply is awaited
 
         // By GameLoop.Clock, like the echoes of pings.
-        double activeUntil = double.NegativeInfinity, largeAt, checkSentAt;
+        double largeAt, checkSentAt;
         double? sampledAt; // until the first, Rtt may be that of another path
 
         /// <param name="rtt">That of the previous connection.</param>
@@ -57,7 +56,7 @@ namespace Limpet.Internal
         public void Heard(int size, bool isTraffic)
         {
             (heardAt, askedAt, Doubted) = (loop.Listened, Never, false);
-            pingAt = loop.Clock() < activeUntil ? heardAt + RepeatMs : Never;
+            pingAt = heardAt + RepeatMs;
             if (isTraffic)
             {
                 Traffic(size);
@@ -76,7 +75,6 @@ namespace Limpet.Internal
         /// <summary>Records a message in either direction that is not a heartbeat.</summary>
         public void Traffic(int size)
         {
-            activeUntil = loop.Clock() + ActiveMs;
             pingAt = Math.Min(pingAt, loop.Listened + QuietMs);
             patientUntil = Math.Min(patientUntil, loop.Listened + QuietMs);
             if (size > Large) (largeSize, largeAt) = (size, loop.Clock());
