@@ -45,6 +45,7 @@ type front struct {
 		NotBefore time.Time // of the next refresh
 		Jobs      []*job    // oldest first
 	}
+	//limpet:ignore a room that has lost it starts a new reading
 	reading struct {
 		began int64 // Unix milliseconds
 		jobs  int   // the first so many are in it

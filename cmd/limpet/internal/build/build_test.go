@@ -33,13 +33,13 @@ var (
 
 import ("fmt"; "io/fs"; "os")
 
-type Game struct { Name, Version, Notices string; Pages fs.FS }
+type Game struct { Name, Version, Commit, Notices string; Pages fs.FS }
 
 func Main(g Game) {
 	if os.Args[len(os.Args)-1] == "describe" {
 		return
 	}
-	fmt.Println("name", g.Name, "version", g.Version, "page", g.Pages != nil, g.Notices)
+	fmt.Println("name", g.Name, "version", g.Version, "page", g.Pages != nil, g.Notices, g.Commit)
 	if g.Pages != nil {
 		fs.WalkDir(g.Pages, ".", func(name string, _ fs.DirEntry, _ error) error {
 			text, _ := fs.ReadFile(g.Pages, name)
@@ -131,8 +131,6 @@ func TestBuildIsReproducibleAndStamped(t *testing.T) {
 	git := func(args ...string) {
 		output(t, "git", append([]string{"-c", "user.name=a", "-c", "user.email=a@example.com", "-c", "commit.gpgSign=false"}, args...)...)
 	}
-	withCommit := strings.NewReplacer("Version, Notices", "Version, Commit, Notices", "g.Notices", "g.Notices, g.Commit")
-	write(t, "../limpet", tree{"serve/serve.go": withCommit.Replace(serveStandIn["serve/serve.go"])})
 	t.Setenv("GIT_COMMITTER_DATE", "2027-01-02T15:04:00+01:00")
 	git("init")
 	git("add", ".")
