@@ -1,6 +1,6 @@
 # Limpet's own image, with the sample games: docker build -f deploy/Dockerfile -t limpet .
 # For your game, use its own Dockerfile or "limpet build --image"; see docs/guides/building.md.
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download

@@ -1,7 +1,9 @@
 // actionlint does not build with the version of the YAML library that golangci-lint requires.
 module github.com/limpet-games/limpet/tools/actionlint
 
-go 1.26.8
+go 1.27.0
+
+toolchain go1.27.5
 
 tool github.com/rhysd/actionlint/cmd/actionlint
 

@@ -1,7 +1,9 @@
 // govulncheck, in a module of its own so that it does not constrain the linter's dependencies.
 module github.com/limpet-games/limpet/tools/audit
 
-go 1.26.8
+go 1.27.0
+
+toolchain go1.27.5
 
 tool golang.org/x/vuln/cmd/govulncheck
 

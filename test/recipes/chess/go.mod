@@ -2,6 +2,6 @@
 // in a workspace with Limpet.
 module example.com/analysis
 
-go 1.26
+go 1.27
 
 require github.com/corentings/chess/v2 v2.3.2

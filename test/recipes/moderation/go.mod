@@ -2,6 +2,6 @@
 // in a workspace with Limpet.
 module example.com/moderation
 
-go 1.26
+go 1.27
 
 require github.com/TwiN/go-away v1.8.1

@@ -26,7 +26,7 @@ import (
 // what it was given.
 var (
 	hostStandIn = tree{
-		"go.mod": "module " + limpet + "\n\ngo 1.26\n", "LICENSE": "Limpet's license",
+		"go.mod": "module " + limpet + "\n\ngo 1.27\n", "LICENSE": "Limpet's license",
 		"rooms/host/host.go": "package host\n\nfunc Main() {}\n",
 	}
 	serveStandIn = tree{"serve/serve.go": `package serve
@@ -52,7 +52,7 @@ func Main(g Game) {
 )
 
 const (
-	gameMod  = "module example.com/tug/v2\n\ngo 1.26\n\nrequire " + limpet + " v0.0.0\n\nreplace " + limpet + " => ../limpet\n"
+	gameMod  = "module example.com/tug/v2\n\ngo 1.27\n\nrequire " + limpet + " v0.0.0\n\nreplace " + limpet + " => ../limpet\n"
 	gameMain = "package main\n\nimport \"" + limpet + "/rooms/host\"\n\nvar _ = func() int { println(\"main's variables\"); return 0 }()\n\nfunc main() { host.Main() }\n"
 )
 
@@ -161,16 +161,16 @@ func TestBuildUsesTheGamesWorkspace(t *testing.T) {
 		"go.mod":             gameMod + "\nrequire example.com/patched v1.0.0\n",
 		"cmd/server/main.go": gameMain, "cmd/server/more.go": "package main\n\nimport (_ \"example.com/rules\"; _ \"example.com/patched\")\n",
 		"bots/main.go":    "package main\n\nfunc main() {}\n",
-		"../go.work":      "go 1.26\n\nuse (\n./game\n./rules\n)\n\nreplace example.com/patched => ./patched\n",
-		"../rules/go.mod": "module example.com/rules\n\ngo 1.26\n", "../rules/a.go": "package rules\n",
-		"../patched/go.mod": "module example.com/patched\n\ngo 1.26\n", "../patched/a.go": "package patched\n", "../patched/NOTICE": "patched's notice",
+		"../go.work":      "go 1.27\n\nuse (\n./game\n./rules\n)\n\nreplace example.com/patched => ./patched\n",
+		"../rules/go.mod": "module example.com/rules\n\ngo 1.27\n", "../rules/a.go": "package rules\n",
+		"../patched/go.mod": "module example.com/patched\n\ngo 1.27\n", "../patched/a.go": "package patched\n", "../patched/NOTICE": "patched's notice",
 		"../patched/c.go": "package patched\n\nimport \"C\"\n",
 	})
 	run(t, c, nil, "name server version devel page false", "patched's notice", "example.com/patched uses cgo")
 }
 
 func TestBuildDownloadsTheGamesLimpet(t *testing.T) {
-	c := project(t, tree{"go.mod": "module example.com/tug\n\ngo 1.26\n\nrequire " + limpet + " v0.9.0\n", "main.go": gameMain})
+	c := project(t, tree{"go.mod": "module example.com/tug\n\ngo 1.27\n\nrequire " + limpet + " v0.9.0\n", "main.go": gameMain})
 	var packed bytes.Buffer
 	w := zip.NewWriter(&packed)
 	for _, files := range []tree{hostStandIn, serveStandIn} {
@@ -237,7 +237,7 @@ func TestBuildExplainsWhatItCannotBuild(t *testing.T) {
 		"name one of a, b":        {"a/main.go": gameMain, "b/main.go": gameMain},
 		"main.go:1:":              {"main.go": "packag main\n"},
 		"set CGO_ENABLED=1":       {"main.go": "package main\n\nimport \"C\"\n"},
-		"does not require":        {"go.mod": "module a\n\ngo 1.26\n"},
+		"does not require":        {"go.mod": "module a\n\ngo 1.27\n"},
 		"../gone, which does not": {"go.mod": strings.Replace(gameMod, "../limpet", "../gone", 1), "main.go": gameMain},
 		"run \"npm install\" in web": {
 			"main.go": gameMain, "web/index.html": "<script src=a.ts></script>", "web/a.ts": "import 'phaser'",

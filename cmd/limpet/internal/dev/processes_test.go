@@ -306,7 +306,7 @@ func TestOpenSaysWhatIsWrong(t *testing.T) {
 		t.Fatal(err)
 	}
 	broken := t.TempDir()
-	for name, text := range map[string]string{"go.mod": "module broken\n\ngo 1.26\n", "main.go": "package main\n\nfunc main() { nonsense }\n"} {
+	for name, text := range map[string]string{"go.mod": "module broken\n\ngo 1.27\n", "main.go": "package main\n\nfunc main() { nonsense }\n"} {
 		if err := os.WriteFile(filepath.Join(broken, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}

@@ -34,7 +34,7 @@ func (g game) link(name, target string) {
 	}
 }
 
-const module = "module example.com/game\n\ngo 1.26\n"
+const module = "module example.com/game\n\ngo 1.27\n"
 
 func newGame(t *testing.T) game {
 	g := game{t, t.TempDir()}
@@ -99,7 +99,7 @@ func TestSaveIsNotMissedWhileSourcesAreFound(t *testing.T) {
 
 func TestAllThatTheBuildReadsIsWatched(t *testing.T) {
 	g := game{t, filepath.Join(t.TempDir(), "[my] games")}
-	g.write("go.work", "go 1.26\n\nuse ./link\n")
+	g.write("go.work", "go 1.27\n\nuse ./link\n")
 	g.write("game/go.mod", module+"\nrequire example.com/lib v0.0.0\n\nreplace example.com/lib => ../lib\n")
 	g.write("game/main.go", `package main
 
@@ -118,7 +118,7 @@ var files embed.FS
 	for file, name := range map[string]string{"game/_hidden/a.go": "hidden", "elsewhere/linked/a.go": "linked", "elsewhere/b.go": "main", "lib/a.go": "lib"} {
 		g.write(file, "package "+name+"\n")
 	}
-	g.write("lib/go.mod", "module example.com/lib\n\ngo 1.26\n")
+	g.write("lib/go.mod", "module example.com/lib\n\ngo 1.27\n")
 	g.write("game/levels/1.txt", "")
 	g.link("link", "game")
 	g.link("game/linked", "../elsewhere/linked")

@@ -80,7 +80,7 @@ func (s Source) goMod(module string) []byte {
 	if s.Checkout != "" {
 		version = "v0.0.0"
 	}
-	text := fmt.Sprintf("module %s\n\ngo 1.26\n\nrequire %s %s\n", module, limpet, version)
+	text := fmt.Sprintf("module %s\n\ngo 1.27\n\nrequire %s %s\n", module, limpet, version)
 	if s.Checkout != "" {
 		text += fmt.Sprintf("\nreplace %s => %q\n", limpet, s.Checkout)
 	}

@@ -10,7 +10,7 @@ import (
 
 func TestSourceOfAProgram(t *testing.T) {
 	checkout := t.TempDir()
-	if err := os.WriteFile(filepath.Join(checkout, "go.mod"), []byte("module "+limpet+"\n\ngo 1.26\n"), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(checkout, "go.mod"), []byte("module "+limpet+"\n\ngo 1.27\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	binary := filepath.Join(checkout, "bin", "limpet")
