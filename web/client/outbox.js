@@ -42,7 +42,7 @@ export class Outbox {
   send(frame) {
     if (this.#socket.readyState !== 1) return;
     this.#pace.spend(this.#env.now(), frame.length);
-    this.#socket.send(frame);
+    this.#socket.send(/** @type {Uint8Array<ArrayBuffer>} */ (frame));
     if (this.#pace.needsPing) this.ping();
   }
 

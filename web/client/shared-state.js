@@ -22,23 +22,29 @@ const MAX_ROWS = 1 << 20;
 /** Counts the states that all rooms have taken. A state marks each struct, list and map on its way to a change with it. */
 let taken = 0;
 
-/** A struct. */
-class Struct {
+/** The private copy of a struct, a list or a map. */
+class Source {
   changedIn = taken;
+  /** Solid's store wraps any object without such a tag in a proxy, which would hide a row's identity. */
+  get [Symbol.toStringTag]() { return 'Source'; }
+}
+
+/** A struct. */
+class Struct extends Source {
   /** @type {Field[]} */
   fields = [];
   /** @type {any[]} the private copy of each field: steps of a number, bytes, one of these classes, or null for no value */
   has = [];
   /** @param {Record<string, any>} shown what the game sees */
   constructor(shown) {
+    super();
     this.shown = shown;
     setSource(shown, this);
   }
 }
 
 /** The rows of a list, by index, or of a keyed list or a map, by number. */
-class Rows {
-  changedIn = taken;
+class Rows extends Source {
   /** @type {any[]} */
   has = [];
   /** @type {any[]} */

@@ -10,7 +10,7 @@ export const originalOf = (x) => originals.get(x) ?? x;
 const isMarked = (x) => typeof x === 'object' && x !== null && Object.getOwnPropertySymbols(x).length > 0;
 
 /**
- * Reports whether a store has taken ownership of a snapshot. Solid's store marks the objects that it holds or a page
+ * Reports whether a store has taken ownership of a snapshot. Solid 1's store marks the objects that it holds or a page
  * reads with a symbol, and its reconcile overwrites rows. A row that is reused at another index would be overwritten
  * before it is read.
  * @param {object} [copy]

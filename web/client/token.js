@@ -7,7 +7,7 @@ import { deadline } from './deadline.js';
  * first result is used, however late it arrives.
  */
 export class TokenSource {
-  /** @type {?(token: Token) => void} receives the token for the current attempt */
+  /** @type {((token: Token) => void) | null} receives the token for the current attempt */
   #waiter = null;
   /** @type {?{token: Token}} a result that arrived between attempts */
   #late = null;

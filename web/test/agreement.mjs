@@ -2,19 +2,18 @@
 // cmd/limpet/internal/typescript drives it:
 //   node agreement.mjs FOLDER    with cases.mjs, kinds.d.ts and states.ts
 import assert from 'node:assert/strict';
-import { register } from 'node:module';
+import { registerHooks } from 'node:module';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
 import { act, createElement } from 'react';
 import { createRoot } from 'react-dom/client';
-import ts from 'typescript';
 import { sourceOf } from '../client/shared-state.js';
+import { typecheck } from './typecheck.mjs';
 import { harness, say } from './unit/gateway.mjs';
 
 // The client's folder has no React, and components that draw nothing need little of a page.
-const here = JSON.stringify(import.meta.url);
-register(`data:text/javascript,${encodeURIComponent(`export const resolve = (name, from, next) => next(name, name === 'react' ? { ...from, parentURL: ${here} } : from)`)}`);
+registerHooks({ resolve: (name, from, next) => next(name, name === 'react' ? { ...from, parentURL: import.meta.url } : from) });
 const { useShared } = await import('../client/react.js');
 Object.assign(globalThis, { IS_REACT_ACT_ENVIRONMENT: true, window: globalThis, HTMLIFrameElement: class {} });
 const listens = { addEventListener() {} };
@@ -134,8 +133,5 @@ for (const c of cases) {
   });
 }
 
-const program = ts.createProgram(['kinds.d.ts', 'states.ts'].map((name) => join(folder, name)), {
-  strict: true, noEmit: true, target: ts.ScriptTarget.ES2022, lib: ['lib.es2022.d.ts'], types: [], skipDefaultLibCheck: true,
-});
-const complaints = ts.getPreEmitDiagnostics(program).map((d) => ts.flattenDiagnosticMessageText(d.messageText, '\n'));
+const complaints = typecheck(['kinds.d.ts', 'states.ts'].map((name) => join(folder, name)), { lib: ['lib.es2022.d.ts'] });
 assert.ok(complaints.length === 0, complaints.slice(0, 3).join('\n'));

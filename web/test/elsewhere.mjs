@@ -6,9 +6,9 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
+import { stripTypeScriptTypes } from 'node:module';
 import { extname } from 'node:path';
 import { createInterface } from 'node:readline';
-import ts from 'typescript';
 import { drawSlowly, launch } from './chromium.mjs';
 
 const [url, limpet] = process.argv.slice(2);
@@ -21,7 +21,7 @@ function published(name) {
     try { text = readFileSync(`web/${file}`, 'utf8'); } catch { continue; }
     if (!file.endsWith('.ts')) return text;
     text = text.replace('connect({', `window.client = connect('${url.replace('http', 'ws')}', {`);
-    return ts.transpileModule(text, { compilerOptions: { target: 'es2022', module: 'es2022' } }).outputText;
+    return stripTypeScriptTypes(text);
   }
 }
 

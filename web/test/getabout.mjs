@@ -16,7 +16,7 @@ export async function until(what, page, fn, arg, ms = PATIENCE) {
       const { state, inputs, me, epoch, host, players, events } = window.limpetDemo;
       return JSON.stringify({ state, inputs, me, epoch, host, players, events: events.slice(-9) });
     }).catch(String);
-    throw new Error(`${what}: not within ${ms} ms (${err.message.split('\n')[0]}); the page has ${seen}`);
+    throw new Error(`${what}: not within ${ms} ms (${err.message.split('\n')[0]}); the page has ${seen}`, { cause: err });
   }
 }
 

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 
 /** Checks the page against the types that were generated for it. */
 export function checkTypes() {
-  execFileSync(process.execPath, [fileURLToPath(import.meta.resolve('typescript/bin/tsc')), '-p', 'web', '--skipLibCheck'], { stdio: 'inherit' });
+  execFileSync(fileURLToPath(new URL('node_modules/.bin/tsc', import.meta.url)), ['-p', 'web', '--skipLibCheck'], { stdio: 'inherit' });
 }
 
 /**

@@ -1,11 +1,10 @@
 // node bare.mjs missing|forbidden: plays on a platform that has nothing but the language itself and timers.
 import assert from 'node:assert/strict';
-import { register } from 'node:module';
+import { registerHooks } from 'node:module';
 import process from 'node:process';
 import globals from 'globals';
 
-const here = JSON.stringify(import.meta.url);
-register(`data:text/javascript,${encodeURIComponent(`export const resolve = (name, from, next) => next(name, name === 'react' ? { ...from, parentURL: ${here} } : from)`)}`);
+registerHooks({ resolve: (name, from, next) => next(name, name === 'react' ? { ...from, parentURL: import.meta.url } : from) });
 await import('react');
 
 for (const name of Object.keys(globals.browser)) {

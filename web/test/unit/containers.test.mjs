@@ -1,6 +1,6 @@
 // The client inside the state containers of the real libraries.
 import assert from 'node:assert/strict';
-import { register } from 'node:module';
+import { registerHooks } from 'node:module';
 import { test } from 'node:test';
 import * as mobx from 'mobx';
 import { compileModule } from 'svelte/compiler';
@@ -9,10 +9,15 @@ import { harness, say } from './gateway.mjs';
 import { keyed, map, number, Shown, struct, text } from './states.mjs';
 
 // In Node, Svelte and Solid load their builds for servers, which are not reactive.
-const here = JSON.stringify(import.meta.url), source = (code) => `data:text/javascript,${encodeURIComponent(code)}`;
-register(source(`export const resolve = (name, from, next) =>
-  next(name, /^(svelte|solid-js)/.test(name) ? { ...from, parentURL: ${here}, conditions: ['browser', 'import'] } : from)`));
-const solid = await import('solid-js'), solidStore = await import('solid-js/store'), { flushSync } = await import('svelte');
+// Solid 1, whose stores write into what they are given, is installed under another name.
+registerHooks({
+  resolve(name, from, next) {
+    if (name === 'solid-js' && from.parentURL.includes('/solid-js-1/')) name = 'solid-js-1';
+    return next(name, /^(svelte|solid-js)/.test(name) ? { ...from, parentURL: import.meta.url, conditions: ['browser', 'import'] } : from);
+  },
+});
+const source = (code) => `data:text/javascript,${encodeURIComponent(code)}`;
+const solid = await import('solid-js'), solid1 = await import('solid-js-1/store'), { flushSync } = await import('svelte');
 const svelte = await import(source(compileModule(`
   export function deep(value) { const box = $state({ value }); return box; }
   export function raw(initial) { let value = $state.raw(initial); return [() => value, (next) => { value = next; }]; }
@@ -27,8 +32,9 @@ const CONTAINERS = {
   'Vue reactive': (value) => vue.reactive({ value }).value,
   'Vue readonly': (value) => vue.readonly(vue.reactive({ value })).value,
   'Svelte $state': (value) => svelte.deep(value).value,
-  'Solid createStore': (value) => solidStore.createStore({ value })[0].value,
-  'Solid createMutable': (value) => solidStore.createMutable({ value }).value,
+  'Solid createStore': (value) => solid.createStore({ value })[0].value,
+  'Solid 1 createStore': (value) => solid1.createStore({ value })[0].value,
+  'Solid 1 createMutable': (value) => solid1.createMutable({ value }).value,
   'MobX observable': (value) => mobx.observable({ value }).value,
   'MobX makeAutoObservable': (value) => mobx.makeAutoObservable({ value }).value,
   'a plain proxy': (value) => (value instanceof Map ? value : proxy(value)),
@@ -108,11 +114,16 @@ for (const [name, keep] of Object.entries(CONTAINERS)) {
   });
 }
 
+function flush() {
+  flushSync();
+  solid.flush();
+}
+
 /** As the README has it: each makes a reactive value, `[get, set]`, and runs an effect. */
 const RECIPES = {
   Vue: [(v) => { const r = vue.shallowRef(v); return [() => r.value, (next) => { r.value = next; }]; }, vue.watchSyncEffect],
   Svelte: [svelte.raw, svelte.effect],
-  Solid: [solid.createSignal, (fn) => solid.createRoot(() => solid.createEffect(fn))],
+  Solid: [solid.createSignal, (fn) => solid.createRoot(() => solid.createEffect(fn, () => {}))],
   MobX: [(v) => { const box = mobx.observable.box(v, { deep: false }); return [() => box.get(), mobx.action((next) => box.set(next))]; }, mobx.autorun],
 };
 
@@ -122,10 +133,10 @@ for (const [name, [make, effect]] of Object.entries(RECIPES)) {
     room.follow(() => set(room.snapshot()));
     effect(() => { rendered.push(get().lines.map(({ n }) => n).join()); });
     for (const next of [state(0, 2, 3), state(0, 2, 3), state(0, 4, 2)]) {
-      flushSync();
+      flush();
       await show(next);
     }
-    flushSync();
+    flush();
     assert.deepEqual(rendered, ['1,2', '2,3', '4,2']);
   });
 }
@@ -138,10 +149,27 @@ test('methods work as callbacks', async () => {
   assert.equal(h.client.state, 'closed');
 });
 
-test('Solid’s reconcile, which writes into what it was given, keeps a store right', async () => {
+test('Solid’s reconcile keeps a store right, whether or not the page has read its rows', async () => {
+  for (const reads of [true, false]) {
+    for (const key of [undefined, 'n', null]) {
+      const { room, show } = await play(), [store, set] = solid.createStore(room.snapshot());
+      room.follow(() => set(solid.reconcile(room.snapshot(), key)));
+      for (const ns of [[2, 1], [1], [2, 1, 3], [3, 2, 1], [4, 3, 1], [1, 4, 3], [4, 3, 5], [5, 3, 4]]) {
+        const want = state(ns[0], ...ns);
+        await show(want);
+        solid.flush();
+        const { lines, players } = reads ? store : solid.snapshot(store);
+        assert.deepEqual([JSON.stringify(lines), players.get(7).x], [JSON.stringify(want.lines), ns[0]], `key ${key}`);
+        assert.deepEqual(room.snapshot(), want);
+      }
+    }
+  }
+});
+
+test('Solid 1’s reconcile, which writes into what it was given, keeps a store right', async () => {
   for (const options of [undefined, { key: 'n' }, { key: null, merge: true }]) {
-    const { room, show } = await play(), [store, set] = solidStore.createStore({});
-    room.follow(() => set(solidStore.reconcile(room.snapshot(), options)));
+    const { room, show } = await play(), [store, set] = solid1.createStore({});
+    room.follow(() => set(solid1.reconcile(room.snapshot(), options)));
     for (const ns of [[1, 2], [3, 1, 2], [4, 3, 1], [1, 4, 3], [4, 3, 5], [5, 3, 4], [6, 5, 3]]) {
       await show(state(0, ...ns));
       assert.equal(JSON.stringify(store.lines), JSON.stringify(state(0, ...ns).lines), JSON.stringify(options));
@@ -149,16 +177,16 @@ test('Solid’s reconcile, which writes into what it was given, keeps a store ri
   }
 });
 
-test('a Solid store is right in rows that the page has not read yet', async () => {
-  const starts = [(room) => solidStore.createStore(room.snapshot()), () => solidStore.createStore({})];
+test('a store of Solid 1 is right in rows that the page has not read yet', async () => {
+  const starts = [(room) => solid1.createStore(room.snapshot()), () => solid1.createStore({})];
   for (const start of starts) {
     for (const options of [undefined, { key: 'n' }, { key: null, merge: true }]) {
       const { room, show } = await play(), [store, set] = start(room);
-      room.follow(() => set(solidStore.reconcile(room.snapshot(), options)));
+      room.follow(() => set(solid1.reconcile(room.snapshot(), options)));
       if (start === starts[1] && options?.merge) assert.equal(store.lines.length, 2);
       for (const ns of [[2, 1], [1], [2, 1, 3], [3, 2, 1], [4, 3, 1], [1, 4, 3], [4, 3, 5], [5, 3, 4]]) {
         await show(state(0, ...ns));
-        assert.equal(JSON.stringify(solidStore.unwrap(store).lines), JSON.stringify(state(0, ...ns).lines), JSON.stringify(options));
+        assert.equal(JSON.stringify(solid1.unwrap(store).lines), JSON.stringify(state(0, ...ns).lines), JSON.stringify(options));
       }
     }
   }

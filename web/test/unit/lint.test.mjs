@@ -3,12 +3,12 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { test } from 'node:test';
 import js from '@eslint/js';
 import { ESLint } from 'eslint';
 import globals from 'globals';
-import ts from 'typescript';
+import { typecheck } from '../typecheck.mjs';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 
@@ -41,14 +41,10 @@ test('new JavaScript passes the linter', async () => {
 
 test('new JavaScript sources have types that fit', () => {
   const sources = files.filter((f) => !isTest(f)).map((f) => join(root, f));
-  const program = ts.createProgram(sources, {
-    allowJs: true, checkJs: true, strict: true, noEmit: true, skipLibCheck: true, types: [],
-    target: ts.ScriptTarget.ES2022, module: ts.ModuleKind.NodeNext, moduleResolution: ts.ModuleResolutionKind.NodeNext,
-    lib: ['lib.es2022.d.ts', 'lib.dom.d.ts', 'lib.dom.iterable.d.ts'],
+  const found = typecheck(sources, {
+    allowJs: true, checkJs: true, skipLibCheck: true,
     rootDirs: [join(root, 'web/demo'), join(root, 'web/playground'), join(root, 'web/console'), join(root, 'web')], // these pages find ./client and ./common
     paths: { react: [join(root, 'web/test/node_modules/@types/react/index.d.ts')] }, // the client's folder has none
   });
-  const found = sources.flatMap((name) => ts.getPreEmitDiagnostics(program, program.getSourceFile(name)))
-    .map((d) => `${d.file?.fileName}:${(d.file?.getLineAndCharacterOfPosition(d.start ?? 0).line ?? 0) + 1}: ${ts.flattenDiagnosticMessageText(d.messageText, '\n')}`);
-  assert.deepEqual([...new Set(found)], []);
+  assert.deepEqual(found.filter((error) => !older.has(relative(root, error.replace(/\.m?js:.*/s, '')))), []);
 });

@@ -1,6 +1,6 @@
 // The React hooks, with React itself and without a page: components draw nothing, and tell what they got.
 import assert from 'node:assert/strict';
-import { register } from 'node:module';
+import { registerHooks } from 'node:module';
 import { mock, test } from 'node:test';
 import { act, createElement as h, memo, StrictMode } from 'react';
 import { createRoot } from 'react-dom/client';
@@ -9,8 +9,7 @@ import { frame, harness, say, settle } from './gateway.mjs';
 import { keyed, map, number, Shown, struct, text } from './states.mjs';
 
 // The client's folder has no React.
-const here = JSON.stringify(import.meta.url);
-register(`data:text/javascript,${encodeURIComponent(`export const resolve = (name, from, next) => next(name, name === 'react' ? { ...from, parentURL: ${here} } : from)`)}`);
+registerHooks({ resolve: (name, from, next) => next(name, name === 'react' ? { ...from, parentURL: import.meta.url } : from) });
 const { LimpetProvider, useRoom, useRoomEvent, useRooms, useShared } = await import('../../client/react.js');
 
 // As much of a page as React asks for when components draw nothing.

@@ -2,25 +2,20 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { test } from 'node:test';
-import ts from 'typescript';
 import * as limpet from '../../client/limpet.js';
+import { typecheck } from '../typecheck.mjs';
 
 const types = fileURLToPath(new URL('../../client/limpet.d.ts', import.meta.url));
 const sample = (file) => fileURLToPath(new URL(file, import.meta.url));
 
 const STARTER = '../../../cmd/limpet/internal/starter', PAGES = ['realtime/web/main.ts', 'turns/web/main.ts', 'phaser/web/main.ts', 'react/web/main.tsx', 'world/web/main.ts'];
 
-let program; // the last one, whose libraries the next one need not read
-
 // What the compiler says of programs that use the client.
 function compile(...samples) {
-  program = ts.createProgram([...samples.map(sample), types], {
-    strict: true, noEmit: true, target: ts.ScriptTarget.ES2022, module: ts.ModuleKind.NodeNext,
-    moduleResolution: ts.ModuleResolutionKind.NodeNext, lib: ['lib.es2022.d.ts', 'lib.dom.d.ts'], types: [], skipLibCheck: program !== undefined,
-    jsx: ts.JsxEmit.ReactJSX, rootDirs: ['../..', `${STARTER}/project/web`, `${STARTER}/hud/web`, ...PAGES.map((page) => `${STARTER}/${page}/..`)].map(sample), // those find the client in ./client
+  return typecheck([...samples.map(sample), types], {
+    rootDirs: ['../..', `${STARTER}/project/web`, `${STARTER}/hud/web`, ...PAGES.map((page) => `${STARTER}/${page}/..`)].map(sample), // those find the client in ./client
     paths: { react: [sample('../node_modules/@types/react/index.d.ts')], 'react/jsx-runtime': [sample('../node_modules/@types/react/jsx-runtime.d.ts')] }, // the client's folder has none
-  }, undefined, program);
-  return ts.getPreEmitDiagnostics(program).map((d) => `${d.file?.fileName}:${d.start} ${ts.flattenDiagnosticMessageText(d.messageText, '\n')}`);
+  });
 }
 
 test('the types compile, and fit a program that uses all of the client, and one written for the first release', () => {
