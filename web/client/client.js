@@ -16,7 +16,7 @@ import { callGateway, fetchAs } from './http.js';
 import { abortReason } from './joins.js';
 import { Room } from './room.js';
 import { ownMemo, tabMemo } from './seats.js';
-import { clusterNames, warner } from './storage.js';
+import { clusterNames, tabStorage, warner } from './storage.js';
 import { TokenSource } from './token.js';
 import { Updates } from './updates.js';
 import { decodeUTF8 } from './utf8.js';
@@ -64,7 +64,7 @@ export class Client extends Emitter {
     this.env = { ...platformEnv(), ...options.env };
     this.backoff = new Backoff({ ...options.backoff, random: this.env.random });
     this.WebSocket = options.WebSocket ?? getGlobal('WebSocket');
-    if (!this.WebSocket) throw new TypeError('WebSocket is not available: pass one as options.WebSocket (in Node 20, the package "ws")');
+    if (!this.WebSocket) throw new TypeError('WebSocket is not available: pass one as options.WebSocket');
     this.instance = options.instance ?? newInstance();
     if (this.instance.length !== 16) throw new RangeError(`instance of ${this.instance.length} bytes: want 16`);
     this.#updates = new Updates(options, this.env, (update) => this.emit('update', update), this.#warn);
@@ -136,7 +136,7 @@ export class Client extends Emitter {
     if (filter && mode !== 'any') throw new TypeError(`a filter requires mode any, not ${mode}`);
     const creation = settings === undefined ? null : new Creation(settings);
     if (creation && mode !== 'create') throw new TypeError(`settings require mode create, not ${mode}`);
-    const storage = persist === true ? getGlobal('sessionStorage') : persist;
+    const storage = persist === true ? tabStorage() : persist;
     const filtered = filterBytes(filter), memo = storage === getGlobal('sessionStorage') ? tabMemo : ownMemo;
     const wish = { kind, spectates: mode === 'spectate', filter: decodeUTF8(filtered) };
     const memoFor = (room) => (storage ? memo(storage, { ...wish, name: room }, this.#names, this.#warn) : null);

@@ -156,7 +156,7 @@ export class Connection {
     else this.end('the server that answered is not a gateway');
   }
 
-  // A close event follows an error, except in Node before version 22 for a connection that never opened.
+  // Not every WebSocket class follows an error with a close event if the connection never opened.
   // Outside of browsers the error may have a reason.
   #failed(e) {
     if (!this.opened) this.end(e?.message ? `${NO_ANSWER}: ${e.message}` : NEVER_OPENED);

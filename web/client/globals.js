@@ -45,6 +45,9 @@ export function newInstance() {
 /** Reports whether this is a page or a worker of a browser. */
 export const isBrowser = () => Boolean(getGlobal('document') ?? getGlobal('WorkerGlobalScope'));
 
+/** Reports whether this is Node, or a runtime like it, without a page. */
+export const isNode = () => Boolean(getGlobal('process')?.versions?.node) && !isBrowser();
+
 /** Reports whether this is a page inside another. */
 export const isFramed = () => Boolean(getGlobal('top')) && getGlobal('top') !== getGlobal('self');
 

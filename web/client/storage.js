@@ -1,8 +1,14 @@
 // Where the client stores credentials. The browser's storages belong to an origin, which unrelated games may share.
-import { getGlobal } from './globals.js';
+import { getGlobal, isNode } from './globals.js';
 
 /** Reports whether a storage is one of the browser's own. @param {unknown} storage */
-export const isShared = (storage) => Boolean(storage) && (storage === getGlobal('localStorage') || storage === getGlobal('sessionStorage'));
+export function isShared(storage) {
+  if (isNode()) return storage instanceof (getGlobal('Storage') ?? class {}); // reading its localStorage may print a warning
+  return Boolean(storage) && (storage === getGlobal('sessionStorage') || storage === getGlobal('localStorage'));
+}
+
+/** Returns the tab's storage. Node's belongs to the process, where one bot would resume the membership of another. */
+export const tabStorage = () => (isNode() ? undefined : getGlobal('sessionStorage'));
 
 /**
  * Returns the names under which a cluster's entries are stored: the given one, or the gateways' hosts. What a server says

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { ESLint } from 'eslint';
@@ -14,6 +14,11 @@ for (const how of ['missing', 'forbidden']) {
     assert.equal(execFileSync(process.execPath, [path('./bare.mjs'), how], { encoding: 'utf8' }), 'played');
   });
 }
+
+test('bots in Node share no guest and no membership, and print no warning', () => {
+  const { stdout, stderr } = spawnSync(process.execPath, [path('./bots.mjs')], { encoding: 'utf8' });
+  assert.deepEqual([stdout, stderr], ['played', '']);
+});
 
 test('only globals.js reaches for what the platform may lack', async () => {
   const eslint = new ESLint({
@@ -30,7 +35,7 @@ test('only globals.js reaches for what the platform may lack', async () => {
 
 test('a page that has a storage and events uses them until its client is closed', async (t) => {
   const page = new EventTarget(), document = Object.assign(new EventTarget(), { visibilityState: 'visible' }), sessionStorage = storage();
-  const given = { document, sessionStorage, addEventListener: page.addEventListener.bind(page), removeEventListener: page.removeEventListener.bind(page) };
+  const given = { document, sessionStorage, localStorage: storage(), addEventListener: page.addEventListener.bind(page), removeEventListener: page.removeEventListener.bind(page) };
   Object.assign(globalThis, given);
   t.after(() => { for (const name in given) delete globalThis[name]; });
   const h = await harness();

@@ -142,6 +142,7 @@ test('fetch does not follow a redirect with the secret of a guest', async (t) =>
 test("fetch follows redirects within the page's origin", async (t) => {
   const fetched = t.mock.method(globalThis, 'fetch', async () => 'response');
   globalThis.origin = 'https://game.example';
+  delete globalThis.localStorage; // Node's warns when a page reads it
   t.after(() => { delete globalThis.origin; });
   await (await harness({ urls: 'wss://game.example/', guest: storage() })).client.fetch('/scores', { mode: 'cors' });
   const { mode, redirect } = fetched.mock.calls[0].arguments[1];

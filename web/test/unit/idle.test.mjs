@@ -5,6 +5,7 @@ import { frame, harness, say } from './gateway.mjs';
 // A visible page in a room pings by itself, as paths.test.mjs checks.
 const document = { visibilityState: 'hidden' };
 Object.assign(globalThis, { document });
+delete globalThis.localStorage; // Node's warns when a page reads it
 
 /** A hidden page in a room in which nothing has happened for 30 s, behind a gateway that pings as the real one does. */
 async function idle({ welcome, pongs = true, ...options } = {}) {

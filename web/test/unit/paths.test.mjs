@@ -175,6 +175,7 @@ test('a waiting page pings only after 3.2 s of silence, and a hidden one sends n
   atMost(idle.pings, 120 / 3.2);
 
   setGlobal(t, 'document', { visibilityState: 'hidden' });
+  delete globalThis.localStorage; // Node's warns when a page reads it
   const hidden = await player({ tickMs: 1_000 });
   await hidden.clock.pass(60_000);
   atMost(hidden.pings, 30);

@@ -2,14 +2,16 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { harness, say } from './gateway.mjs';
 
-/** Gives the test a sessionStorage, whose entries are its properties as in a browser. */
+/** Gives the test a page with a sessionStorage, whose entries are its properties as in a browser. */
 function inTab(t) {
+  globalThis.document = {};
+  delete globalThis.localStorage; // Node's warns when a page reads it
   globalThis.sessionStorage = Object.create({
     getItem(key) { return this[key] ?? null; },
     setItem(key, value) { this[key] = value; },
     removeItem(key) { delete this[key]; },
   });
-  t.after(() => { delete globalThis.sessionStorage; });
+  t.after(() => { delete globalThis.sessionStorage; delete globalThis.document; });
 }
 
 /** Joins with a new client, which is given a token. Its property resumed is the token that it has presented, if any. */

@@ -14,6 +14,7 @@ let served;
 beforeEach((t) => {
   t.mock.method(console, 'warn', () => {});
   Object.defineProperty(globalThis, 'sessionStorage', { value: storage(), configurable: true, writable: true });
+  delete globalThis.localStorage; // Node's warns when a page reads it
   globalThis.location = new URL('https://game.example/');
   globalThis.DOMParser = class { parseFromString = documentOf; };
   globalThis.fetch = async () => ({ ok: served !== null, text: () => served });
