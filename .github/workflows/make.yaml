@@ -14,10 +14,6 @@ on:
         description: a version of Go, or stable; that of go.mod if empty
         type: string
         default: ""
-      node:
-        description: a major version of Node
-        type: string
-        default: "24"
       debian:
         description: the code name of a Debian release
         type: string
@@ -35,7 +31,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: ${{ inputs.minutes }}
     container:
-      image: node:${{ inputs.node }}-${{ inputs.debian }}
+      image: node:26-${{ inputs.debian }}
       options: --init --privileged --shm-size=2g # tests create namespaces and mount file systems
     steps:
       - uses: actions/checkout@v5

@@ -29,7 +29,7 @@ jobs:
           cache: false # nothing from other runs may enter a release
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       - run: make release
       - uses: actions/upload-artifact@v4
         with:

@@ -25,12 +25,6 @@ jobs:
       command: make test-unit
       go: stable
 
-  oldest-node:
-    uses: ./.github/workflows/make.yaml
-    with:
-      command: make test-js
-      node: "20"
-
   govulncheck:
     uses: ./.github/workflows/make.yaml
     with:
