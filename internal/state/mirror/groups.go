@@ -46,12 +46,11 @@ func (c *compiler) group(of reflect.Type) *layout {
 		return l
 	}
 	t := groupType(of)
-	slot := t.Field(1).Type.Elem()
 	l := &layout{t: t, size: t.Size(), plain: isPlain(t)}
 	c.groups[of] = l // before its contents, which may refer to it
 	for i := range uintptr(groupSlots) {
 		for j, part := range [...]reflect.Type{of.Key(), of.Elem()} {
-			offset := t.Field(1).Offset + i*slot.Size() + slot.Field(j).Offset
+			offset := offsetInGroup(t, i, j)
 			if part.Size() > maxInline {
 				l.refs = append(l.refs, ref{offset: offset, kind: reflect.Pointer, to: c.layout(part)})
 			} else {
@@ -64,10 +63,24 @@ func (c *compiler) group(of reflect.Type) *layout {
 
 // groupType returns the type of the groups of a map type.
 func groupType(of reflect.Type) reflect.Type {
-	slot := reflect.StructOf([]reflect.StructField{{Name: "Key", Type: inGroup(of.Key())}, {Name: "Value", Type: inGroup(of.Elem())}})
-	return reflect.StructOf([]reflect.StructField{
-		{Name: "Control", Type: reflect.TypeFor[uint64]()}, {Name: "Slots", Type: reflect.ArrayOf(groupSlots, slot)},
-	})
+	control, key, value := reflect.StructField{Name: "Control", Type: reflect.TypeFor[uint64]()}, inGroup(of.Key()), inGroup(of.Elem())
+	if splitGroups {
+		return reflect.StructOf([]reflect.StructField{
+			control, {Name: "Keys", Type: reflect.ArrayOf(groupSlots, key)}, {Name: "Values", Type: reflect.ArrayOf(groupSlots, value)},
+		})
+	}
+	slot := reflect.StructOf([]reflect.StructField{{Name: "Key", Type: key}, {Name: "Value", Type: value}})
+	return reflect.StructOf([]reflect.StructField{control, {Name: "Slots", Type: reflect.ArrayOf(groupSlots, slot)}})
+}
+
+// offsetInGroup returns where a group of type t has a slot's key, which is part 0, or its value, which is part 1.
+func offsetInGroup(t reflect.Type, slot uintptr, part int) uintptr {
+	if splitGroups {
+		array := t.Field(1 + part)
+		return array.Offset + slot*array.Type.Elem().Size()
+	}
+	slots := t.Field(1)
+	return slots.Offset + slot*slots.Type.Elem().Size() + slots.Type.Elem().Field(part).Offset
 }
 
 // inGroup returns what a group holds for a key or a value of type t.

@@ -24,13 +24,29 @@ func TestMapsWithinRows(t *testing.T) {
 	editMaps(t, 30, number, func(n int) map[string]int { return map[string]int{"a": n} })
 }
 
+// checkGroup compares the layout of a map type's groups with the runtime's own description of it.
+func checkGroup(t *testing.T, of reflect.Type) {
+	const groupSizeAt = 80 // in the runtime's abi.MapType
+	want := (*struct {
+		size  uintptr
+		parts [2]struct{ offset, stride uintptr }
+	})(unsafe.Add(reflect.ValueOf(of).UnsafePointer(), groupSizeAt))
+	group := groupType(of)
+	if group.Size() != want.size {
+		t.Fatalf("%v: a group has %d bytes, want %d", of, group.Size(), want.size)
+	}
+	for slot := range uintptr(groupSlots) {
+		for part, at := range want.parts {
+			if got, want := offsetInGroup(group, slot, part), at.offset+slot*at.stride; got != want {
+				t.Fatalf("%v: part %d of slot %d is at %d, want %d", of, part, slot, got, want)
+			}
+		}
+	}
+}
+
 // editMaps checks that a row is reported if its map prints differently, and is not reported if nothing has touched it.
 func editMaps[K comparable, V any](t *testing.T, keys int, key func(int) K, value func(int) V) {
-	const groupSizeAt = 80 // in the runtime's abi.MapType
-	of := reflect.TypeFor[map[K]V]()
-	if got, want := groupType(of).Size(), *(*uintptr)(unsafe.Add(reflect.ValueOf(of).UnsafePointer(), groupSizeAt)); got != want {
-		t.Fatalf("%v: a group has %d bytes, want %d", of, got, want)
-	}
+	checkGroup(t, reflect.TypeFor[map[K]V]())
 	seed := rand.Uint64()
 	rng := rand.New(rand.NewPCG(seed, 0))
 	rows := []map[K]V{{}, {}}
