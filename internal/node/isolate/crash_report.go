@@ -22,10 +22,11 @@ var (
 )
 
 // known identifies fatal errors by a function on the stack, because the report omits the runtime's first lines.
+// A frame starts a line: elsewhere the text may be a room's name, among a goroutine's labels.
 var known = []struct{ frame, reason string }{
 	{"internal/runtime/maps.fatal(", "concurrent use of a map"},
 	{"runtime.morestack(", "stack overflow"},
-	{"runtime.mallocgc(", "out of memory"},
+	{"runtime.mallocgc", "out of memory"}, // also its variants for single sizes
 	{"runtime.", "see the process's output"},
 }
 
@@ -37,7 +38,7 @@ func readCrash(report []byte) (c crash, ok bool) {
 	first := because.Find(report)
 	c.reason = strings.ToValidUTF8(string(first[:min(len(first), maxReason)]), "?")
 	for _, k := range known {
-		if c.reason == "" && bytes.Contains(report, []byte(k.frame)) {
+		if c.reason == "" && bytes.Contains(report, []byte("\n"+k.frame)) {
 			c.reason = "fatal error: " + k.reason
 		}
 	}

@@ -114,10 +114,23 @@ example.com/game.overflow(0x2)
 created by sync.(*WaitGroup).Go in goroutine 219
 `
 
+const exhausted = `
+runtime stack:
+runtime.throw({0x4b328a?, 0x14cb97a?})
+	runtime/panic.go:1243 +0x48
+
+goroutine 5 gp=0x1e4ce43110e0 m=3 mp=0x1e4ce4392008 [running] {kind: chat, room: "chat/runtime.morestack("}:
+runtime.(*mcache).nextFree(0x7fcbe01efa00, 0xc)
+runtime.mallocgcSmallScanNoHeaderSC6(0x38, 0x57eee0, 0x1?)
+example.com/game.(*room).Input.func1()
+created by example.com/game.(*room).Input in goroutine 4
+`
+
 func TestReadCrash(t *testing.T) {
 	for report, want := range map[string]crash{
 		panicked:      {"panic: a goroutine of the room's own", 199, 198},
 		overflowed:    {"fatal error: stack overflow", 230, 219},
+		exhausted:     {"fatal error: out of memory", 5, 4},
 		"panic: \xff": {"panic: ?", 0, 0},
 		"goroutine 99999999999999999999999 [running]:\n": {"", 0, 0},
 	} {
