@@ -5,6 +5,7 @@ package replay
 import (
 	"context"
 	cryptorand "crypto/rand"
+	"encoding/json/v2"
 	"fmt"
 	"hash/fnv"
 	"hash/maphash"
@@ -44,6 +45,9 @@ func runInChild(t *testing.T) (string, error) {
 }
 
 func TestScheduleDecidesTheTrace(t *testing.T) {
+	if isChild {
+		_ = json.Unmarshal([]byte("1"), new(string)).Error() // what a process has done before must not matter
+	}
 	var traces []uint64
 	for _, order := range []Order{Usual, Shuffled, Preemptive} {
 		for seed := range uint64(2) {
@@ -134,6 +138,8 @@ func useMachine(id int) (any, error) {
 		return debug.Stack(), nil
 	case 60:
 		return cryptorand.Text(), nil
+	case 70:
+		return nil, json.Unmarshal([]byte("1"), new(string))
 	}
 	return nil, nil
 }

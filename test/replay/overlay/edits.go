@@ -10,7 +10,7 @@ import (
 
 // knownGo is the version of Go, with all its patch releases, for which the edits are written. To move to another,
 // change it, repair the edits that no longer apply, and run make test-replay.
-const knownGo = "go1.26"
+const knownGo = "go1.27"
 
 // added has the files that the overlay adds to the standard library.
 //
@@ -50,7 +50,7 @@ var edits = []edit{
 	{"runtime/select.go", 1, "cheaprandn(", "replayRandN("},
 	{"runtime/time.go", 1, "cheaprand()", "uint32(replayRand())"},
 	{"runtime/rand.go", 1, "func rand() uint64 {", "$0 return max(1, replay.turnRand) }; func unseededRand() uint64 {"},
-	{"runtime/alg.go", 2, "bootstrapRand()", "replayMix(uint64(i) + 1)"},
+	{mapsDir + "runtime_alg.go", 2, "bootstrapRand()", "uint64(i+1) * 0x9e3779b97f4a7c15"},
 	{"math/rand/rand.go", 1, " runtime.rand\n", " runtime.replayRand\n"},
 	{"math/rand/v2/rand.go", 1, " runtime.rand\n", " runtime.replayRand\n"},
 	{"os/tempfile.go", 1, " runtime.rand\n", " runtime.unseededRand\n"},
@@ -58,12 +58,15 @@ var edits = []edit{
 	// The content of a pool does not depend on the collector, nor the order of a map on addresses.
 	{"runtime/mgc.go", 1, "if poolcleanup != nil", "$0 && !replay.on"},
 	{mapsDir + "map.go", 5, "typ.Hasher(", maskedHash},
-	{mapsDir + "runtime.go", 3, "typ.Hasher(", maskedHash},
-	{mapsDir + "runtime_fast32.go", 4, "typ.Hasher(", maskedHash},
-	{mapsDir + "runtime_fast64.go", 4, "typ.Hasher(", maskedHash},
+	{mapsDir + "runtime.go", 2, "typ.Hasher(", maskedHash},
+	{mapsDir + "runtime_fast32.go", 6, "memHash32", maskedHash},
+	{mapsDir + "runtime_fast64.go", 6, "memHash64", maskedHash},
 	{mapsDir + "table.go", 4, "typ.Hasher(", maskedHash},
 	{mapsDir + "table.go", 1, "maxTableCapacity = 1024", "maxTableCapacity = 8192"},
 	{mapsDir + "table.go", 1, "t.split(typ, m)", "replayCheckSplit(typ.Key); $0"},
+
+	// The wording of an error does not depend on the run in which a process has first needed it.
+	{"encoding/json/v2/errors.go", 1, `, "unable to": {}`, ""},
 
 	// A bubble uses no CPU time.
 	{systemCalls, 1, "\npackage syscall", `$0; import "runtime"`},

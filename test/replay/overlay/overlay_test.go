@@ -59,9 +59,9 @@ func TestUnknownGoBuildsWithoutReplay(t *testing.T) {
 	log.SetOutput(&logged)
 	defer log.SetOutput(os.Stderr)
 	tc := installed(t)
-	tc.GOVERSION = "go1.260.1"
+	tc.GOVERSION = "go1.270.1"
 	out, err := goCommand(t, tc, "list", "-export", "-f={{.GoFiles}}", "..")
-	if err != nil || !strings.Contains(out, "off.go") || !strings.Contains(logged.String(), "without replay on go1.260.1") {
+	if err != nil || !strings.Contains(out, "off.go") || !strings.Contains(logged.String(), "without replay on go1.270.1") {
 		t.Errorf("%v: %s%s", err, &logged, out)
 	}
 }
