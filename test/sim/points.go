@@ -44,12 +44,12 @@ func (s *simulation) reached(point string) {
 	}
 }
 
-// caller returns the process to which the calling goroutine belongs, or nil. A traceback's first line has the
-// goroutine's labels if GODEBUG has tracebacklabels=1.
+// caller returns the process to which the calling goroutine belongs, or nil. A traceback's first line ends with the
+// goroutine's labels, as in {node: "host-1", process: 3, seed: 7}.
 func (s *simulation) caller() *process {
 	buf := make([]byte, 512)
-	_, rest, _ := bytes.Cut(buf[:runtime.Stack(buf, false)], []byte(`"`+processLabel+`": "`))
-	number, _, _ := bytes.Cut(rest, []byte(`"`))
+	_, rest, _ := bytes.Cut(buf[:runtime.Stack(buf, false)], []byte(" "+processLabel+": "))
+	number, _, _ := bytes.Cut(rest, []byte(","))
 	i, err := strconv.Atoi(string(number))
 	if err != nil {
 		return nil
