@@ -66,8 +66,12 @@ func (t *topology) current(ctx context.Context) (*slotMap, error) {
 	if m := t.slots.Load(); m != nil {
 		return m, nil
 	}
-	return nil, errors.New("the redis Cluster has not listed its slots")
+	return nil, errNoSlots
 }
+
+// errNoSlots also takes the place of a reply to CLUSTER SHARDS. The client then asks CLUSTER SLOTS, as it does of servers without that
+// command, so that both it and the topology always go by one kind of reply.
+var errNoSlots = errors.New("the redis Cluster has not listed its slots")
 
 // nodeHook connects the client of one node to the topology.
 type nodeHook struct {
@@ -84,11 +88,16 @@ func (h nodeHook) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 		if err := h.topology.admit(ctx, h.addr); err != nil {
 			return err
 		}
-		err := next(ctx, cmd)
-		if slots, ok := cmd.(*redis.ClusterSlotsCmd); ok && err == nil {
-			h.topology.slots.Store(newSlotMap(slots.Val()))
+		if err := next(ctx, cmd); err != nil {
+			return err
 		}
-		return err
+		switch cmd := cmd.(type) {
+		case *redis.ClusterShardsCmd:
+			return errNoSlots
+		case *redis.ClusterSlotsCmd:
+			h.topology.slots.Store(newSlotMap(cmd.Val()))
+		}
+		return nil
 	}
 }
 

@@ -214,8 +214,8 @@ func (e *export) readers() []tableReader {
 			err := rows.Scan(&r.Holder, milliseconds{&r.Expires})
 			return r, err
 		}},
-		{"room", `SELECT name, incarnation, epoch, nonce, holder, seq, created, owed, closed, data, data IS NOT NULL, prev,
-			prev IS NOT NULL, base, (SELECT count(*) FROM journal WHERE journal.name = room.name AND n > base), coalesce(mended, 0), noted, note
+		{"room", `SELECT name, incarnation, epoch, nonce, holder, seq, created, owed, closed, data, prev,
+			base, (SELECT count(*) FROM journal WHERE journal.name = room.name AND n > base), coalesce(mended, 0), noted, note
 			FROM room ORDER BY rowid`, scanRoom},
 	}
 }
@@ -235,16 +235,9 @@ func (e *export) eachEntry(ctx context.Context, r storedump.Room, f func(storedu
 func scanRoom(rows *sql.Rows) (storedump.Record, error) {
 	var r storedump.Room
 	var nonce int64
-	var hasData, hasPrevious bool
 	err := rows.Scan(&r.Claim.Room, &r.Claim.Incarnation, &r.Claim.Epoch, &nonce, &r.Holder, &r.Seq, &r.Created, &r.Owed,
-		milliseconds{&r.Closed}, &r.Data, &hasData, &r.Previous, &hasPrevious, &r.Base, &r.Entries, &r.Mended, &r.Noted, &r.Note)
+		milliseconds{&r.Closed}, &r.Data, &r.Previous, &r.Base, &r.Entries, &r.Mended, &r.Noted, &r.Note)
 	r.Claim.Nonce = snapshot.Nonce(nonce)
-	if hasData && r.Data == nil { // the driver returns nil for an empty blob
-		r.Data = []byte{}
-	}
-	if hasPrevious && r.Previous == nil {
-		r.Previous = []byte{}
-	}
 	return r, err
 }
 

@@ -56,6 +56,9 @@ func TestValuesAgreeWithTheDriver(t *testing.T) {
 		err = errors.Join(err, c.Exec("UPDATE t SET own = ?", v),
 			c.QueryRow("SELECT own IS driver, driver FROM t").Scan(&same, got.Interface()),
 			db.QueryRowContext(t.Context(), "SELECT own FROM t").Scan(want.Interface()))
+		if blob, ok := want.Interface().(*[]byte); ok && len(*blob) == 0 { // Scan does not tell it from NULL
+			*blob = nil
+		}
 		if err != nil || !same || !reflect.DeepEqual(got.Elem().Interface(), want.Elem().Interface()) {
 			t.Errorf("%T %.20v: stored alike: %v; read %#.20v, want %#.20v; %v", v, v, same, got.Elem(), want.Elem(), err)
 		}
