@@ -59,9 +59,6 @@ func (b Backoff) Attempts(ctx context.Context) iter.Seq[int] {
 
 // Sleep waits until d has passed or ctx is done. It reports whether ctx is still live.
 func Sleep(ctx context.Context, d time.Duration) bool {
-	if d <= 0 { // an expired timer can crash the race detector in a synctest bubble (Go 1.26)
-		return ctx.Err() == nil
-	}
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {

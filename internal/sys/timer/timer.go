@@ -44,8 +44,7 @@ func (c *Clock) NewFunc(f func()) *Timer {
 // Set makes the timer fire d after now, which is the current time. It replaces any earlier setting.
 func (t *Timer) Set(now time.Time, d time.Duration) {
 	if t.clock == nil {
-		// Never 0: expired timers crash goroutines of one synctest bubble under the race detector (Go 1.26).
-		t.runtime.Reset(max(1, d))
+		t.runtime.Reset(d)
 		return
 	}
 	t.clock.set(t, now.Sub(t.clock.base)+d)
