@@ -5,9 +5,6 @@ import { createServer } from 'node:https';
 import { Room, Server } from '@colyseus/core';
 import { Encoder, schema, t } from '@colyseus/schema';
 import { WebSocketTransport } from '@colyseus/ws-transport';
-import WebSocket from 'ws';
-
-globalThis.WebSocket ??= WebSocket; // reconnects need it, and Node has it only from version 22
 
 const GRACE_SECONDS = 30; // Limpet's default
 Encoder.BUFFER_SIZE = 512 << 10; // it must hold the largest state
