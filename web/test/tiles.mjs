@@ -1,10 +1,9 @@
 // Joins a room of test/programs/tiles whose motto is too large, and digs. No step has a timeout: the caller has one.
 //   node tiles.mjs URL
 import assert from 'node:assert/strict';
-import WebSocket from 'ws';
 import { connect } from '../client/limpet.js';
 
-const client = connect(process.argv[2], { WebSocket });
+const client = connect(process.argv[2]);
 const room = await client.join('tiles', 'one', { timeout: 600_000 });
 const { reason, text } = await new Promise((resolve) => { room.once('error', resolve); });
 assert.equal(reason, 'bad_state');

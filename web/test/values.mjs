@@ -1,6 +1,5 @@
 // The JavaScript client's part in TestValuesArriveAsSent of test/integration: it prints the values that it gets from the server at
 // a URL, and sends them back.
-import { WebSocket } from 'ws';
 import { connect } from '../client/limpet.js';
 
 /** Shows a value so that its type can be told. @param {string} field @param {any} x */
@@ -15,7 +14,7 @@ function print(way, values) {
   for (const [field, x] of Object.entries(values)) console.log(way, field, String(show(field, x)));
 }
 
-const client = connect(process.argv[2], { WebSocket });
+const client = connect(process.argv[2]);
 const first = await client.join('sample', 'js-first');
 first.on('error', () => {}); // the room asks for the tag text on its wide integers
 const told = new Promise((resolve) => { first.on('message', ({ json }) => resolve(json.Values)); });

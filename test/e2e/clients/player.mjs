@@ -1,14 +1,16 @@
 // Plays in a ledger room with a JavaScript client that it is given, until standard
 // input ends; then waits until all inputs are durable and tells how it went, as JSON.
 // Usage: player.mjs CLIENT ROOM URL...; CLIENT is the path of a limpet.js.
-import { createRequire } from 'node:module'
 import { pathToFileURL } from 'node:url'
 
 const [path, name, ...urls] = process.argv.slice(2)
 const { connect } = await import(pathToFileURL(path).href)
-const { WebSocket } = createRequire(new URL('../../../web/test/package.json', import.meta.url))('ws')
 
-const client = connect(urls, { WebSocket })
+// The client of 0.13 takes Node's storages for a tab's, and reading localStorage prints a warning.
+delete globalThis.localStorage
+delete globalThis.sessionStorage
+
+const client = connect(urls)
 const room = await client.join('ledger', name)
 const told = { sent: 0, left: '', closed: '', skipped: 0, failed: 0, gaps: 0 }
 room.on('left', ({ reason }) => { told.left = reason })

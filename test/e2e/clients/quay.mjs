@@ -1,14 +1,11 @@
 // Moves two players between the rooms of test/programs/quay, and fails if either sees anything unexpected.
 // Usage: quay.mjs URL...
 import assert from 'node:assert/strict'
-import { createRequire } from 'node:module'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect } from '../../../web/client/limpet.js'
 
-const { WebSocket } = createRequire(new URL('../../../web/test/package.json', import.meta.url))('ws')
-
 async function join() {
-  const room = await connect(process.argv.slice(2), { WebSocket }).join('quay', 'a')
+  const room = await connect(process.argv.slice(2)).join('quay', 'a')
   const unread = []
   room.on('message', (m) => unread.push(m.text))
   room.on('left', ({ reason }) => assert.fail(`left ${room.id}: ${reason}`))
