@@ -5,7 +5,6 @@ import { execFileSync, spawn } from 'node:child_process';
 import { existsSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { drawSlowly, launch } from './chromium.mjs';
-import { WebSocket } from 'ws';
 import { connect } from '../client/limpet.js';
 import { tradesInPlayground } from './playground.mjs';
 import { breakable, fitsAPhone, reconnects, tap } from './starter.mjs';
@@ -63,7 +62,7 @@ assert.deepEqual(errors, []);
  * @param {import('playwright-core').Page} page @param {number} tolerance in units of the field
  */
 async function steer(page, tolerance) {
-  const client = connect(url.replace(/^http/, 'ws'), { WebSocket });
+  const client = connect(url.replace(/^http/, 'ws'));
   try {
     const room = await client.join(game, 'one');
     const name = await page.locator('#players .me').evaluate((row) => row.firstChild?.textContent);
