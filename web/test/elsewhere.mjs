@@ -6,9 +6,9 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { stripTypeScriptTypes } from 'node:module';
 import { extname } from 'node:path';
 import { createInterface } from 'node:readline';
+import { API, ModuleKind, ScriptTarget } from 'typescript/sync';
 import { drawSlowly, launch } from './chromium.mjs';
 
 const [url, limpet] = process.argv.slice(2);
@@ -21,7 +21,8 @@ function published(name) {
     try { text = readFileSync(`web/${file}`, 'utf8'); } catch { continue; }
     if (!file.endsWith('.ts')) return text;
     text = text.replace('connect({', `window.client = connect('${url.replace('http', 'ws')}', {`);
-    return stripTypeScriptTypes(text);
+    using typescript = new API();
+    return typescript.transpileModule(text, { compilerOptions: { target: ScriptTarget.ES2022, module: ModuleKind.ES2022 } }).outputText;
   }
 }
 
