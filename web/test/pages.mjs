@@ -22,8 +22,8 @@ const work = process.env.PAGES_DIR ?? mkdtempSync(join(tmpdir(), 'limpet-pages-'
 const limpet = join(work, 'limpet');
 
 const PACKAGES = {
-  'create-vite': '9.3.0', phaser: '4.3.0', 'pixi.js': '8.23.0', three: '0.188.0', draco3d: '1.5.9',
-  tailwindcss: '4.3.5', '@tailwindcss/vite': '4.3.5', 'canvas-confetti': '1.9.4', fflate: '0.8.4',
+  'create-vite': '9.4.2', phaser: '4.3.0', 'pixi.js': '8.24.0', three: '0.188.0', draco3d: '1.5.9',
+  tailwindcss: '4.3.7', '@tailwindcss/vite': '4.3.7', 'canvas-confetti': '1.9.4', fflate: '0.8.4',
 };
 const STARTERS = ['vanilla', 'react', 'vue', 'svelte', 'solid'];
 const starter = (name) => join(work, 'node_modules/create-vite', `template-${name}`);
