@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -135,7 +136,7 @@ func (f *Forwarder) forward(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithCancel(r.Context()) // ends the tunnel
 	defer cancel()
 	limited, body := r.WithContext(ctx), sharedBody{r.Body, make(chan struct{}, 1)}
-	limited.Body = http.MaxBytesReader(nil, body, maxBody)
+	limited.Body = http.MaxBytesReader(nil, &lentBody{body: body}, maxBody)
 	proxy := httputil.ReverseProxy{
 		Rewrite: rewrite, ErrorHandler: f.fail, ErrorLog: opshttp.StdLog(f.log, zerolog.DebugLevel),
 		Transport: transport{f, Client{Addr: r.RemoteAddr, HTTPS: r.URL.Scheme == "https", Caller: caller}},
@@ -149,7 +150,7 @@ func (f *Forwarder) forward(w http.ResponseWriter, r *http.Request) {
 
 // sharedBody serializes reads, because the tunnel may still wait for a request's body when forward discards the rest.
 type sharedBody struct {
-	io.ReadCloser
+	io.Reader
 	busy chan struct{} // waiting for a mutex would stop the virtual time of testing/synctest
 }
 
@@ -157,7 +158,27 @@ type sharedBody struct {
 func (b sharedBody) Read(p []byte) (int, error) {
 	b.busy <- struct{}{}
 	defer func() { <-b.busy }()
-	return b.ReadCloser.Read(p)
+	return b.Reader.Read(p)
+}
+
+// lentBody is a request's body for the proxy. Closing it ends only the proxy's reads, so that forward can discard the rest.
+type lentBody struct {
+	body   io.Reader
+	closed atomic.Bool
+}
+
+// Read implements io.Reader.
+func (b *lentBody) Read(p []byte) (int, error) {
+	if b.closed.Load() {
+		return 0, http.ErrBodyReadAfterClose
+	}
+	return b.body.Read(p)
+}
+
+// Close implements io.Closer.
+func (b *lentBody) Close() error {
+	b.closed.Store(true)
+	return nil
 }
 
 // rewrite removes the headers with which a client could claim another address or scheme, and those for features that
