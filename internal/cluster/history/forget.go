@@ -68,7 +68,7 @@ func (l *list) forget(at int, user string) (number int, more bool) {
 	events, _ := s2.Decode(nil, b.events) // a corrupt block is never shown
 	if kept := without(events, user); len(kept) < len(events) {
 		l.packed -= len(b.events)
-		b.events = bytes.Clone(s2.Encode(nil, kept))
+		b.events = bytes.Clone(s2.Encode(nil, kept)) //nolint:staticcheck // saved histories are in this format
 		l.packed += len(b.events)
 	}
 	return at, true

@@ -159,7 +159,7 @@ func (l *list) add(e *Event) {
 
 // packLocked compresses the last block and starts a new one.
 func (l *list) packLocked() {
-	events := bytes.Clone(s2.Encode(nil, l.last.events))
+	events := bytes.Clone(s2.Encode(nil, l.last.events)) //nolint:staticcheck // saved histories are in this format
 	l.full = append(l.full, block{events, l.last.newest})
 	l.packed += len(events)
 	l.last = block{events: l.last.events[:0]}

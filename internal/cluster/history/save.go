@@ -45,7 +45,7 @@ func (l *list) save(w io.Writer) error {
 	l.mu.Lock()
 	blocks, lost := slices.Clone(l.full), l.lost // full blocks never change
 	if len(l.last.events) > 0 {
-		blocks = append(blocks, block{s2.Encode(nil, l.last.events), l.last.newest})
+		blocks = append(blocks, block{s2.Encode(nil, l.last.events), l.last.newest}) //nolint:staticcheck // saved histories are in this format
 	}
 	l.mu.Unlock()
 	old := time.Now().Add(-Keep).UnixMicro()
