@@ -32,20 +32,33 @@ func timeSmallSyncs(dir string) (time.Duration, error) {
 	return times[len(times)/2], errors.Join(err, file.Close(), os.Remove(file.Name()))
 }
 
-// kernelThreadsTime returns the CPU time of the kernel's threads, which complete asynchronous writes. It is 0 in a container,
-// which hides them.
-func kernelThreadsTime() (sum time.Duration) {
+// measureKernelThreads starts measuring the kernel's threads, which complete asynchronous writes. used returns the CPU time since
+// then of those that still exist. It is 0 in a container, which hides them.
+func measureKernelThreads() (used func() time.Duration) {
+	before := kernelThreads()
+	return func() (sum time.Duration) {
+		for id, now := range kernelThreads() {
+			sum += now - before[id]
+		}
+		return sum
+	}
+}
+
+// kernelThreads returns the CPU time of each of the kernel's threads.
+func kernelThreads() map[int]time.Duration {
 	const kthreadd = "2"
 	if name, _ := os.ReadFile("/proc/" + kthreadd + "/comm"); string(name) != "kthreadd\n" {
-		return 0
+		return nil
 	}
+	times := map[int]time.Duration{}
 	entries, _ := os.ReadDir("/proc") // it has just been read
 	for _, e := range entries {
 		status, _ := os.ReadFile("/proc/" + e.Name() + "/status") // not all entries are processes
 		if id, err := strconv.Atoi(e.Name()); err == nil && strings.Contains(string(status), "\nPPid:\t"+kthreadd+"\n") {
-			used, _ := system.CPUTime(id) // the thread may have ended
-			sum += used
+			if used, err := system.CPUTime(id); err == nil { // the thread may have ended
+				times[id] = used
+			}
 		}
 	}
-	return sum
+	return times
 }

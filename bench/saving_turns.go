@@ -58,6 +58,10 @@ type moveCost struct {
 
 // compareTurns plays on two new servers, which run on CPU 0 at the same time. They take turns to start first.
 func (s *savingRun) compareTurns(ctx context.Context, part string, load turns, baseline network.System, round int) (err error) {
+	sync, err := timeSmallSyncs(s.dir)
+	if err != nil {
+		return err
+	}
 	ours, theirs := &turnsServer{system: s.ours}, &turnsServer{system: baseline}
 	both := []*turnsServer{ours, theirs}
 	if round%2 == 1 {
@@ -75,11 +79,11 @@ func (s *savingRun) compareTurns(ctx context.Context, part string, load turns, b
 	if err := cluster.Sleep(ctx, turnsWarmUp); err != nil {
 		return err
 	}
-	kernelBefore := kernelThreadsTime()
+	kernelUsed := measureKernelThreads()
 	if err := onEach(both, func(t *turnsServer) error { return t.measure(ctx, load, s.duration) }); err != nil {
 		return err
 	}
-	kernel := kernelThreadsTime() - kernelBefore
+	kernel := kernelUsed()
 	s.addMoveCosts(part, load, ours.cost, theirs.cost, baseline.Name)
 	if load.redis {
 		return nil
@@ -87,10 +91,9 @@ func (s *savingRun) compareTurns(ctx context.Context, part string, load turns, b
 	if baseline.Client == network.Colyseus { // whose Redis syncs only once a second
 		s.add(part+": CPU per move with all kernel threads, µs", ours.cost.cpu+1e6*kernel.Seconds()/ours.cost.moves).by(baseline.Name, theirs.cost.cpu)
 	}
-	sync, err := timeSmallSyncs(s.dir)
 	s.add(part+": a move, p50, in syncs of this disk", ours.cost.p50/ms(sync))
 	s.add(part+": a sync of this disk, ms", ms(sync))
-	return err
+	return nil
 }
 
 func (s *savingRun) addMoveCosts(part string, load turns, ours, theirs moveCost, baseline string) {
