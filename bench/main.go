@@ -68,7 +68,7 @@ var commands = []command{
 	{"drain", 0, drainCommand, "drains, restarts and replaces nodes under load, and checks the clients' history (needs Redis)"},
 	{"restart", 5, restartCommand, "measures the handover of a host with a large state (needs Redis)"},
 	{"serve", 0, serveCommand, "measures a game's serve command without players: bench serve [flags] EXECUTABLE [flags of serve]"},
-	{"targets", 0, targetsCommand, "runs the main benchmarks, and prints their figures in one table (about 25 minutes)"},
+	{"targets", 0, targetsCommand, "runs the main benchmarks, and prints their figures in one table (about 45 minutes)"},
 }
 
 // errUsage marks an error in the command line.

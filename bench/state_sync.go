@@ -5,6 +5,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -36,7 +37,7 @@ func sharedCommand(r *runner, f *flags) action {
 		}
 		s.schema = "schema " + version
 		parts := map[string][]action{
-			"encode": {s.encode}, "large": {s.large}, "decode": {s.decode}, "servers": {s.scenarios, s.slowClient},
+			"encode": {s.encode}, "large": {s.large}, "decode": {s.decode, s.predict}, "servers": {s.scenarios, s.slowClient},
 		}
 		var steps []action
 		for _, name := range only() {
@@ -93,12 +94,25 @@ func (s *sharedRun) large(ctx context.Context) error {
 
 // decode measures the JavaScript client on Node.
 func (s *sharedRun) decode(ctx context.Context) error {
-	own, err := sharing.Page(ctx, s.top, s.npm, 5000, 150)
+	own, err := sharing.Page(ctx, s.top, s.npm, 5000, 150, 0)
 	other, errOther := sharing.Schema(ctx, s.npm, "decode", 5000, 0, 150)
 	if err := errors.Join(err, errOther); err != nil {
 		return err
 	}
 	s.add("web client, 4 changed numbers in each of 5,000 rows: us", own.US).by(s.schema, other.US)
+	return nil
+}
+
+// predict measures what prediction adds to a state, with the inputs of a usual and of a very long round trip.
+func (s *sharedRun) predict(ctx context.Context) error {
+	for _, c := range []struct{ rows, inputs, ticks int }{{50, 4, 10_000}, {50, 100, 10_000}, {5000, 100, 150}} {
+		with, err := sharing.Page(ctx, s.top, s.npm, c.rows, c.ticks, c.inputs)
+		without, errWithout := sharing.Page(ctx, s.top, s.npm, c.rows, c.ticks, 0)
+		if err := errors.Join(err, errWithout); err != nil {
+			return err
+		}
+		s.add(fmt.Sprintf("web client, a state of %d rows with %d predicted inputs: us", c.rows, c.inputs), with.US).by("no prediction", without.US)
+	}
 	return nil
 }
 

@@ -25,7 +25,14 @@ type target struct {
 
 var ordinaryFigures = []string{"per state", "input to state"}
 
+var moveFigures = []string{"CPU per move", "a move, p", "disk writes", "bytes to players"}
+
 var targets = []target{
+	{"moves", "saving -only tables,tables-colyseus,tables-redis-colyseus -rounds 3 -duration 15s", "-rounds 1 -tables 20 -duration 4s", "", moveFigures},
+	{"world", "saving -only world -rounds 3 -duration 15s", "-rounds 1 -players 20 -duration 3s", "", []string{"CPU per player", "disk writes", "a request"}},
+	{"royale", "royale -only royale -rounds 3", "-rounds 1 -duration 1s", "royale: ", []string{"per tick"}},
+	{"states", "shared -only large,decode", "-rounds 1", "", []string{"host, ", "web client"}},
+	{"features", "features", "-rounds 1 -players 1000", "", []string{"p50", "per second"}},
 	{"ordinary", "ordinary -pin", "-rounds 1 -duration 1s", "", ordinaryFigures},
 	{"pairs", "ordinary -pin -rooms 60 -per-room 2", "-rounds 1 -duration 1s", "", ordinaryFigures},
 	{"echo", "compare -scenario echo -systems limpet,gorilla -pin -duration 1s", "-rounds 1 -repeats 0", "echo: ", []string{"gorilla"}},

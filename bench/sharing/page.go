@@ -12,24 +12,27 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
+
+	"github.com/limpet-games/limpet/rooms"
 )
 
 // Row is a row of a table in the page.
 type Row struct {
 	A, B, C, D float64 `share:"1/32"`
+	Step       rooms.Applied
 }
 
 // writeStates writes what a page gets: a table of n rows, and then what changes
 // when all four numbers of each do, so many times. Each state has its length ahead.
 func writeStates(file string, n, changes int) error {
 	w := newWorld(0)
-	view := &struct{ Entities map[uint64]*Row }{map[uint64]*Row{}}
+	view := &struct{ Entities map[rooms.MemberID]*Row }{map[rooms.MemberID]*Row{}}
 	s, err := shadow(view)
 	if err != nil {
 		return err
 	}
 	for i := range n {
-		view.Entities[uint64(i+1)] = &Row{4000 * w.dice.draw(), 4000 * w.dice.draw(), 4000 * w.dice.draw(), 4000 * w.dice.draw()}
+		view.Entities[rooms.MemberID(i+1)] = &Row{A: 4000 * w.dice.draw(), B: 4000 * w.dice.draw(), C: 4000 * w.dice.draw(), D: 4000 * w.dice.draw()}
 	}
 	if err := s.Compare(view); err != nil {
 		return err
@@ -51,13 +54,14 @@ func writeStates(file string, n, changes int) error {
 }
 
 // Page has a page's client take up changes of all n rows, without the right to
-// make code from text, which pages with a strict policy lack.
-func Page(ctx context.Context, top, dir string, n, ticks int) (Cost, error) {
+// make code from text, which pages with a strict policy lack. Unless inputs is 0,
+// it predicts one row, with so many inputs on their way.
+func Page(ctx context.Context, top, dir string, n, ticks, inputs int) (Cost, error) {
 	file := filepath.Join(dir, "states")
 	if err := writeStates(file, n, ticks); err != nil {
 		return Cost{}, fmt.Errorf("write states: %w", err)
 	}
-	return node(ctx, filepath.Join(top, "bench/sharing/page.mjs"), file)
+	return node(ctx, filepath.Join(top, "bench/sharing/page.mjs"), file, strconv.Itoa(inputs))
 }
 
 // Schema does with @colyseus/schema what All, Near and Page do: work is moving,
