@@ -271,9 +271,6 @@ func TestAckThatWasKeptBackDoesNotFollowNewerFacts(t *testing.T) {
 		m.conn.send(d.show(7, wire.StateCatchesUp)...)
 		next[*Attached](t, m.log)
 		next[*Shared](t, m.log)
-		if ack := next[*Ack](t, m.log); ack.Applied != 2 {
-			t.Errorf("got %+v, which is older than the attachment", ack)
-		}
 		m.log.none(t)
 	})
 }

@@ -65,6 +65,8 @@ func export(ctx context.Context, name string, cfg offsite.ExportConfig, std Stre
 	contents := "the rooms and the secrets"
 	if cfg.Dir == "" {
 		contents = "the rooms, but no secrets,"
+	} else if cfg.Setup.Build != "" {
+		contents = "the rooms, the secrets, the settings and the build"
 	}
 	_, err = fmt.Fprintf(std.Out, "backed up %s to %s; keep it private, because its key is in it\n", contents, name)
 	return err

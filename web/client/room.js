@@ -370,7 +370,6 @@ export class Room extends View {
     this._at = { epoch: f.epoch, seq: continues ? this._at.seq : f.seq };
     this._received = f.seq;
     this._count = f.count;
-    if (f.applied > this.applied || f.durable > this.durable) this._acked = true; // the ack was lost on the way
     this._inputs.attach(f.applied, f.durable);
     this._reportAges();
     this._setStoreRunning(true);

@@ -297,6 +297,7 @@ func TestRestoredRoom(t *testing.T) {
 	next.called("join:9:d sync:9")
 	next.sleep(30 * time.Second)
 	next.called("leave:2:1")
+	next.want(next.a, "acks:1(1,1)#1") // the first may have been lost with the host
 	next.attach(next.a, 2, 1, peer.WhyResume, wire.Position{Epoch: 5, Seq: 3})
 	next.want(next.a, "refused:2.1:grace_over:the membership has ended")
 }

@@ -162,7 +162,7 @@ test('a new owner that was restored: rewound, and what it lacks is sent again', 
   h.socket.deliver(say.waiting(203, 100));
   h.socket.deliver(say.attached({ how: 'rewound', host: 'h3', epoch: 2000, seq: 1, count: 1, applied: 3, durable: 3, from: 2, to: 2 }));
   assert.deepEqual(h.socket.inputs().slice(6), [4, 5, 6]);
-  assert.deepEqual(h.events.names().slice(3), ['waiting', 'moved', 'rewound', 'ack']);
+  assert.deepEqual(h.events.names().slice(3), ['waiting', 'moved', 'rewound']);
   assert.deepEqual(h.events.of('moved')[0], { host: 'h3', epoch: 2000, from: { host: 'h1', epoch: 1000 } });
   assert.deepEqual(h.events.of('rewound')[0], { from: 2, to: 2, epoch: 2000, host: 'h3', applied: 3 });
   h.socket.deliver(say.message(2, 'b2'));

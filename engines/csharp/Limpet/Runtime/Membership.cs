@@ -270,9 +270,7 @@ namespace Limpet
                 return;
             }
             if (f.Type == FrameType.Joined) (Ref, Handle, kind, name, member) = (0, f.Handle, f.Kind, f.Name, f.Member);
-            bool owesAck = acked || f.Applied > Inputs.Applied || f.Durable > Inputs.Durable; // the ack may have been lost on the way
             if (how != How.Resumed) Discard();
-            acked = owesAck;
             if (held.Count == 0) delivered = f.Seq;
             (epoch, positionEpoch, incarnation, received, count) = (f.Epoch, f.Epoch, f.Incarnation, f.Seq, f.Count);
             (resyncing, failures, expected, unacked, pausedUntil) = (false, 0, 0, 0, 0);

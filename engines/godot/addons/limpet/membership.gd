@@ -344,11 +344,8 @@ func _attach(frame: Dictionary) -> void:
 		_kind = frame.kind
 		_name = frame.name
 		_member = frame.member
-	# The ack may have been lost on the way.
-	var owes_ack: bool = _acked or frame.applied > inputs.applied or frame.durable > inputs.durable
 	if how != How.RESUMED:
 		_discard()
-	_acked = owes_ack
 	if _held.is_empty():
 		_delivered = frame.seq
 	_epoch = frame.epoch
