@@ -58,15 +58,20 @@ func (p *Plan) searched(o Outcome) Step {
 // visitOne begins a detour to the room at which the main approach has failed.
 func (p *Plan) visitOne(why occasion, room wire.RoomID, failure Outcome) Step {
 	p.detour = detour{occasion: why, failure: failure}
-	return p.beginVisit(room)
+	var ended wire.Epoch
+	if why == afterRoomLeft {
+		ended = p.at.Epoch
+	}
+	return p.beginVisit(room, ended)
 }
 
-func (p *Plan) beginVisit(room wire.RoomID) Step {
+// beginVisit looks for a room at an epoch above one that is known to have ended, or 0.
+func (p *Plan) beginVisit(room wire.RoomID, ended wire.Epoch) Step {
 	seat := p.request.Seat | peer.SeatExisting
 	if !seat.Has(peer.SeatRepeated) { // no earlier request has created the room
 		seat &^= peer.SeatFounder
 	}
-	p.detour.visit, p.detour.visiting = approach{lookup: directory.Request{Room: room, Mode: wire.ModeJoin}, seat: seat}, true
+	p.detour.visit, p.detour.visiting = approach{lookup: directory.Request{Room: room, Mode: wire.ModeJoin, After: ended}, seat: seat}, true
 	return p.beginAttempt()
 }
 
@@ -101,7 +106,7 @@ func (p *Plan) continueDetour() Step {
 	switch {
 	case d.visited < len(d.rooms):
 		d.visited++
-		return p.beginVisit(d.rooms[d.visited-1])
+		return p.beginVisit(d.rooms[d.visited-1], 0)
 	case d.occasion == beforeMatchmaking && !d.complete && p.now.Sub(d.began) < seatSearchFor:
 		return p.pause(pausingForSearch, seatSearchPoll, d.searches-1)
 	}
