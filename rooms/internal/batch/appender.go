@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/sys/fault"
 	"github.com/limpet-games/limpet/internal/sys/retry"
-	"github.com/limpet-games/limpet/internal/sys/stack"
 	"github.com/limpet-games/limpet/snapshot"
 )
 
@@ -39,10 +39,15 @@ type JournalStore interface {
 
 // Appender writes the journals of all rooms of a host. A room is in one call at a time. The Appender does not limit its
 // memory: a room must pause when its [Tail.Lag] grows too large.
+//
+// Each of maxCalls workers makes its calls itself, but only the one that has the turn starts any. It keeps the turn until a call
+// takes overlapAfter, so a fast store needs one goroutine.
 type Appender struct {
-	store   JournalStore
-	observe func(rooms int, took time.Duration, err error)
-	wake    chan struct{} // capacity 1
+	store    JournalStore
+	observe  func(rooms int, took time.Duration, err error)
+	wake     chan struct{} // capacity 1
+	turn     chan struct{} // full while a worker has the turn
+	failures atomic.Int32  // consecutive calls that have failed as a whole
 
 	mu      sync.Mutex
 	queue   []*Tail // tails with entries to send; guarded by mu
@@ -51,7 +56,7 @@ type Appender struct {
 
 // NewAppender returns an Appender that calls observe after each call to the store.
 func NewAppender(store JournalStore, observe func(rooms int, took time.Duration, err error)) *Appender {
-	return &Appender{store: store, observe: observe, wake: make(chan struct{}, 1)}
+	return &Appender{store: store, observe: observe, wake: make(chan struct{}, 1), turn: make(chan struct{}, 1)}
 }
 
 func (a *Appender) signal() {
@@ -63,64 +68,61 @@ func (a *Appender) signal() {
 
 // Run writes queued entries until ctx is done. It retries while the store does not respond.
 func (a *Appender) Run(ctx context.Context) error {
-	results := make(chan bool, maxCalls)
-	overlap := time.NewTimer(time.Hour)
-	defer overlap.Stop()
-	calls, failures, slow := 0, 0, false // failures are consecutive
-	var rested <-chan time.Time          // nil while no tail rests
-	for ctx.Err() == nil {
-		var wake <-chan struct{}
-		if calls == 0 || slow && calls < maxCalls && failures == 0 {
-			if batch, reqs := a.take(); len(batch) == 0 {
-				wake = a.wake
-			} else {
-				calls, slow = calls+1, false
-				overlap.Reset(overlapAfter)
-				go func() {
-					stack.Grow()
-					results <- a.send(ctx, batch, reqs)
-				}()
+	defer context.AfterFunc(ctx, a.signal)()
+	var workers sync.WaitGroup
+	for range maxCalls {
+		workers.Go(func() {
+			for ctx.Err() == nil {
+				a.turn <- struct{}{}
+				a.runTurn(ctx)
 			}
-		}
-		select {
-		case <-ctx.Done():
-		case <-wake:
-		case <-overlap.C:
-			slow = true
-		case <-rested:
-			rested = nil
-			a.endRest()
-		case ok := <-results:
-			if rested == nil && a.anyResting() {
-				rested = time.After(restFor)
-			}
-			if calls--; calls == 0 {
-				overlap.Stop()
-			}
-			if ok {
-				failures = 0
-			} else {
-				retry.Sleep(ctx, appendBackoff.Delay(failures))
-				failures++
-			}
-		}
+		})
 	}
-	for range calls {
-		<-results
-	}
+	workers.Wait()
 	return nil
 }
 
-func (a *Appender) anyResting() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return len(a.resting) > 0
+func (a *Appender) endTurn() { <-a.turn }
+
+// runTurn makes calls until one of them has passed the turn on, or ctx is done. A store that fails gets one call at a time.
+func (a *Appender) runTurn(ctx context.Context) {
+	overlap := time.AfterFunc(time.Hour, a.endTurn)
+	overlap.Stop()
+	for ctx.Err() == nil {
+		failures := int(a.failures.Load())
+		if failures > 0 && !retry.Sleep(ctx, appendBackoff.Delay(failures-1)) {
+			break
+		}
+		switch batch, reqs := a.take(); {
+		case len(batch) == 0:
+			a.failures.Store(0) // no room is left to retry for
+			<-a.wake
+		case failures > 0:
+			a.send(ctx, batch, reqs)
+		default:
+			overlap.Reset(overlapAfter)
+			if a.send(ctx, batch, reqs); !overlap.Stop() {
+				a.signal() // for the rooms that have more entries by now
+				return
+			}
+		}
+	}
+	a.endTurn()
+}
+
+// restLocked puts off the retry of a tail.
+func (a *Appender) restLocked(t *Tail) {
+	if len(a.resting) == 0 {
+		time.AfterFunc(restFor, a.endRest)
+	}
+	t.queued, a.resting = true, append(a.resting, t)
 }
 
 func (a *Appender) endRest() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.queue, a.resting = append(a.queue, a.resting...), nil
+	a.signal()
 }
 
 // take returns the tails and requests for the next call.
@@ -145,8 +147,8 @@ func (a *Appender) take() (batch []*Tail, reqs []snapshot.AppendRequest) {
 	return batch, reqs
 }
 
-// send makes one call and notifies its rooms. It returns false if the call as a whole has failed.
-func (a *Appender) send(ctx context.Context, batch []*Tail, reqs []snapshot.AppendRequest) bool {
+// send makes one call and notifies its rooms.
+func (a *Appender) send(ctx context.Context, batch []*Tail, reqs []snapshot.AppendRequest) {
 	start := time.Now()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), appendTimeout)
 	defer cancel()
@@ -157,6 +159,11 @@ func (a *Appender) send(ctx context.Context, batch []*Tail, reqs []snapshot.Appe
 		err = fmt.Errorf("got %d responses to %d requests", len(errs), len(reqs))
 	}
 	a.observe(len(reqs), time.Since(start), err)
+	if err == nil {
+		a.failures.Store(0)
+	} else {
+		a.failures.Add(1)
+	}
 	a.mu.Lock()
 	for i, t := range batch {
 		e := err
@@ -166,12 +173,11 @@ func (a *Appender) send(ctx context.Context, batch []*Tail, reqs []snapshot.Appe
 		if final := t.completeLocked(reqs[i], e); final || err != nil {
 			t.enqueueLocked()
 		} else {
-			t.queued, a.resting = true, append(a.resting, t)
+			a.restLocked(t)
 		}
 	}
 	a.mu.Unlock()
 	for _, t := range batch {
 		t.notify()
 	}
-	return err == nil
 }
