@@ -100,8 +100,8 @@ const (
 	busyAllocation    = 2 << 20   // bytes allocated per interval from which the process is busy
 	// busyCPU is the same for CPU time. Running games allocate almost nothing, and a collection would delay their ticks.
 	busyCPU = idleCheckInterval / 20
-	// hugePagesFrom is the CPU time per interval from which a process moves its heap to huge pages.
-	hugePagesFrom = idleCheckInterval / 5
+	// hugePagesFrom is the CPU time per interval from which a process moves to huge pages.
+	hugePagesFrom = idleCheckInterval / 50
 )
 
 // collectWhenIdle returns the garbage of a finished burst to the operating system. The runtime would wait for two
@@ -109,7 +109,7 @@ const (
 // of a busy process.
 func collectWhenIdle(ctx context.Context) error {
 	t := idleCollector{last: readHeap(), cpu: process.CPUTime()}
-	var pages hugepages.Heap
+	var pages hugepages.Collapser
 	for pacer, at := newGCPacer(), time.Now(); retry.Sleep(ctx, timer.Aligned(at, idleCheckInterval)-time.Since(at)); {
 		at = time.Now() // the interval includes the work
 		now, cpu, before := readHeap(), process.CPUTime(), t.cpu
@@ -117,8 +117,8 @@ func collectWhenIdle(ctx context.Context) error {
 		if t.due(now, cpu) {
 			debug.FreeOSMemory()
 			t.done(readHeap(), process.CPUTime())
-		} else if now.live >= minPacedHeap && cpu-before >= hugePagesFrom {
-			pages.Collapse(ctx, idleCheckInterval*3/4)
+		} else if used := cpu - before; used >= hugePagesFrom {
+			pages.Collapse(ctx, min(4*used, idleCheckInterval*3/4)) // or a large heap alone would keep the process busy
 		}
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"reflect"
 	"sync"
 	"time"
 	"unsafe"
@@ -29,29 +30,45 @@ var available = sync.OnceValue(func() bool {
 	return err == nil && bytes.Contains(mode, []byte("[madvise]")) && os.Getpagesize() == pageSize
 })
 
-// Heap is the heap of this process. The zero value is ready to use.
-type Heap struct {
-	next uintptr // where the last call has stopped
+// Collapser moves this process to huge pages. The zero value is ready to use.
+type Collapser struct {
+	program, heap region
 }
+
+// region is a range of addresses that remains to be collapsed.
+type region struct{ next, end uintptr }
 
 // Collapse returns within about the given time, most of which it pauses, and the next call continues. It affects only speed, so
 // it reports no errors.
 //
 // It uses MADV_COLLAPSE, because after MADV_HUGEPAGE the kernel would bring back the memory that the runtime releases.
-func (h *Heap) Collapse(ctx context.Context, within time.Duration) {
+func (c *Collapser) Collapse(ctx context.Context, within time.Duration) {
 	if !available() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	start, end := heapMapping()
-	if h.next < start || h.next+size > end {
-		h.next = (start + size - 1) &^ (size - 1)
+	program, heap := regions()
+	if c.program.end == 0 { // it does not change
+		c.program = program
 	}
-	for began := time.Now(); h.next+size <= end && ctx.Err() == nil; h.next += size {
-		if resident(h.next) >= minResident {
-			if _, _, err := unix.Syscall(unix.SYS_MADVISE, h.next, size, unix.MADV_COLLAPSE); err != 0 {
-				cancel() // no huge page is free, or the kernel is older
+	if c.heap.isEmpty() {
+		c.heap = heap
+	}
+	c.program.collapse(ctx)
+	c.heap.collapse(ctx)
+}
+
+func newRegion(start, end uintptr) region { return region{(start + size - 1) &^ (size - 1), end} }
+
+func (r *region) isEmpty() bool { return r.next+size > r.end }
+
+func (r *region) collapse(ctx context.Context) {
+	for began := time.Now(); !r.isEmpty() && ctx.Err() == nil; r.next += size {
+		if resident(r.next) >= minResident {
+			if _, _, err := unix.Syscall(unix.SYS_MADVISE, r.next, size, unix.MADV_COLLAPSE); err != 0 {
+				r.next += size
+				return // no huge page is free, or the kernel has none for such memory
 			}
 		}
 		if worked := time.Since(began); worked >= time.Millisecond {
@@ -61,16 +78,21 @@ func (h *Heap) Collapse(ctx context.Context, within time.Duration) {
 	}
 }
 
-// heapMapping returns the addresses of the heap, which the runtime keeps contiguous if it can, or zeros.
-func heapMapping() (start, end uintptr) {
+// regions returns the executable's code, and the heap, which the runtime keeps contiguous if it can. They are empty if they are unknown.
+func regions() (program, heap region) {
 	maps, _ := os.ReadFile("/proc/self/maps")
+	inProgram, inHeap := reflect.ValueOf(regions).Pointer(), uintptr(unsafe.Pointer(unsafe.SliceData(maps)))
 	for line := range bytes.Lines(maps) {
-		_, err := fmt.Sscanf(string(line), "%x-%x", &start, &end)
-		if at := uintptr(unsafe.Pointer(&maps[0])); err == nil && start <= at && at < end {
-			return start, end
+		var start, end uintptr
+		switch _, err := fmt.Sscanf(string(line), "%x-%x", &start, &end); {
+		case err != nil:
+		case start <= inProgram && inProgram < end:
+			program = newRegion(start, end)
+		case start <= inHeap && inHeap < end:
+			heap = newRegion(start, end)
 		}
 	}
-	return 0, 0
+	return program, heap
 }
 
 // resident returns how many small pages of the huge page at the address are in memory.

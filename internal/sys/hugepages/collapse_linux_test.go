@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"os"
+	"reflect"
 	"runtime"
 	"runtime/debug"
 	"testing"
@@ -39,20 +40,24 @@ func TestCollapseTakesOnlyMemoryThatIsInUse(t *testing.T) {
 	used, usedAt := aligned()
 	copy(used, bytes.Repeat([]byte{1}, size))
 	unused[0] = 1
-	if start, end := heapMapping(); usedAt < start || usedAt+size > end {
-		t.Fatalf("the heap is from %x to %x, and has an object at %x", start, end, usedAt)
+	program, heap := regions()
+	if usedAt < heap.next || usedAt+size > heap.end {
+		t.Fatalf("the heap is %x, and has an object at %x", heap, usedAt)
+	}
+	if code := reflect.ValueOf(aligned).Pointer(); code+size <= program.next || code >= program.end {
+		t.Fatalf("the code is %x, and has a function at %x", program, code)
 	}
 	if os.Getpagesize() == pageSize && resident(usedAt) != size/pageSize {
 		t.Fatalf("%d pages are resident", resident(usedAt))
 	}
 	before := resident(unusedAt)
-	var h Heap
-	h.Collapse(t.Context(), time.Hour)
+	var c Collapser
+	c.Collapse(t.Context(), time.Hour)
 	if got := resident(unusedAt); available() && got != before {
 		t.Errorf("%d pages of unused memory are resident, and %d were", got, before)
 	}
 	// Without an error, the kernel has had huge pages to give.
-	if after := hugeKiB(t); available() && h.next > usedAt+size && unix.Madvise(used, unix.MADV_COLLAPSE) == nil && hugeKiB(t) > after {
+	if after := hugeKiB(t); available() && c.heap.next > usedAt+size && unix.Madvise(used, unix.MADV_COLLAPSE) == nil && hugeKiB(t) > after {
 		t.Error("memory that is in use has no huge page")
 	}
 	runtime.KeepAlive(unused)
