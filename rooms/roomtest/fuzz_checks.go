@@ -223,19 +223,29 @@ func (strictLog) Enabled(_ context.Context, level slog.Level) bool { return leve
 func (l strictLog) WithAttrs([]slog.Attr) slog.Handler             { return l }
 func (l strictLog) WithGroup(string) slog.Handler                  { return l }
 
+// adviceOnMessage says what to do about a message that has failed.
+func (l strictLog) adviceOnMessage(to string) string {
+	if _, known := l.rt.w.kinds[kindOf(to)]; !known {
+		return fmt.Sprintf("Game.Kinds has no kind %s. If that belongs to a library, such as a leaderboard, add all of its Kinds.", kindOf(to))
+	}
+	return "Add a route of rooms.OnReply, which may do nothing."
+}
+
 // Handle implements slog.Handler.
 func (l strictLog) Handle(_ context.Context, r slog.Record) error {
 	caller, _ := runtime.CallersFrames([]uintptr{r.PC}).Next()
-	text := r.Message
+	text, to := r.Message, ""
 	r.Attrs(func(a slog.Attr) bool {
-		text += fmt.Sprintf(" %s=%q", a.Key, a.Value)
+		if text += fmt.Sprintf(" %s=%q", a.Key, a.Value); a.Key == "to" {
+			to = a.Value.String()
+		}
 		return true
 	})
 	switch {
 	case !runtimeFunction.MatchString(caller.Function), r.Message == reason.LogMessageNotSent: // the game has got that error
 	case r.Message == reason.LogMessageFailed:
 		if l.rt.actor == nil || l.rt.running() {
-			l.run.found(checkOutcome.in(l.rt.kind.Name), "%s does not handle an outcome: %s\nAdd a route of rooms.OnReply, which may do nothing.", l.rt.ID(), text)
+			l.run.found(checkOutcome.in(l.rt.kind.Name), "%s does not handle an outcome: %s\n%s", l.rt.ID(), text, l.adviceOnMessage(to))
 		}
 	case r.Message == reason.LogTransferFailed:
 		l.run.found(checkOutcome.in(l.rt.kind.Name), "%s does not handle an outcome: %s\nAdd a method TransferDone.", l.rt.ID(), text)

@@ -313,3 +313,19 @@ func TestFloodThatCreatesRoomsEnds(t *testing.T) {
 		wantFinding(t, fuzzAfter(t, "ann join breeder\nann flood-input breeder "+input, roomtest.Game{Kinds: []rooms.Kind{kind}, AtRest: count}), want)
 	}
 }
+
+type courtier struct {
+	rooms.Base
+	to string `cbor:"-"`
+}
+
+func (c *courtier) punch(r rooms.Room, _ rooms.Member, in Punch) error {
+	return rooms.Send(r, c.to, in)
+}
+
+func TestFuzzTellsAMissingKindFromAMissingRoom(t *testing.T) {
+	for to, want := range map[string]string{"wins.shard/1": "Game.Kinds has no kind wins.shard", "court/other": "Add a route of rooms.OnReply"} {
+		kind := rooms.Kind{Name: "court", New: func() rooms.Handler { return &courtier{to: to} }, Routes: []rooms.Route{rooms.OnInput((*courtier).punch)}}
+		wantFinding(t, fuzzAfter(t, "ann join court\nann input court {\"type\":\"Punch\"}", roomtest.Game{Kinds: []rooms.Kind{kind}}), want)
+	}
+}
