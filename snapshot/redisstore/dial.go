@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/limpet-games/limpet/internal/sys/socket"
 )
 
 // dialTimeout is the timeout for connecting, including the TLS handshake.
@@ -49,7 +51,7 @@ func (d *dialer) dial(ctx context.Context, network, addr string) (net.Conn, erro
 	if err != nil {
 		host = addr
 	}
-	secure := tls.Client(conn, d.config(host))
+	secure := tls.Client(socket.Direct(conn), d.config(host))
 	if err := secure.HandshakeContext(ctx); err != nil {
 		_ = conn.Close() // the handshake error is more useful
 		return nil, fmt.Errorf("TLS handshake with %s: %w", addr, err)

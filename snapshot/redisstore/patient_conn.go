@@ -2,12 +2,15 @@ package redisstore
 
 import (
 	"context"
+	"errors"
 	"net"
 	"sync"
 	"syscall"
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/limpet-games/limpet/internal/sys/socket"
 )
 
 // progressBytes is how much of a reply shows that the server is still sending it.
@@ -27,7 +30,17 @@ type patientConn struct {
 // patientSocket lets the client check an idle connection, as it does with any that has no TLS.
 type patientSocket struct {
 	*patientConn
-	syscall.Conn
+	check idleCheck
+}
+
+func (s patientSocket) SyscallConn() (syscall.RawConn, error) { return s.check, nil }
+
+// idleCheck passes a socket to the client's check only if something has arrived. That check precedes every call, and wakes the
+// runtime's monitor thread, which package socket avoids.
+type idleCheck struct{ syscall.RawConn }
+
+func (c idleCheck) Read(check func(fd uintptr) bool) error {
+	return c.RawConn.Read(func(fd uintptr) bool { return socket.IsSilent(fd) || check(fd) })
 }
 
 type dialFunc = func(ctx context.Context, network, addr string) (net.Conn, error)
@@ -42,11 +55,16 @@ func dialPatiently(dial dialFunc, timeout time.Duration) dialFunc {
 		if err != nil {
 			return nil, err
 		}
-		patient := &patientConn{Conn: conn, timeout: timeout}
-		if socket, is := conn.(syscall.Conn); is {
-			return patientSocket{patient, socket}, nil
+		patient := &patientConn{Conn: socket.Direct(conn), timeout: timeout}
+		plain, isPlain := conn.(syscall.Conn)
+		if !isPlain {
+			return patient, nil
 		}
-		return patient, nil
+		raw, err := plain.SyscallConn()
+		if err != nil {
+			return nil, errors.Join(err, conn.Close())
+		}
+		return patientSocket{patient, idleCheck{raw}}, nil
 	}
 }
 

@@ -20,6 +20,13 @@ func Read(fd uintptr, p []byte) (int, error) {
 	return call(syscall.SYS_RECVFROM, fd, p, syscall.MSG_DONTWAIT)
 }
 
+// IsSilent reports whether a read from a socket would wait.
+func IsSilent(fd uintptr) bool {
+	var next [1]byte
+	_, err := call(syscall.SYS_RECVFROM, fd, next[:], syscall.MSG_DONTWAIT|syscall.MSG_PEEK)
+	return err == syscall.EAGAIN
+}
+
 func call(number, fd uintptr, p []byte, flags uintptr) (int, error) {
 	if len(p) == 0 {
 		return 0, nil

@@ -12,3 +12,6 @@ func Write(uintptr, []byte) (int, error) { return 0, errors.ErrUnsupported }
 
 // Read fails with errors.ErrUnsupported.
 func Read(uintptr, []byte) (int, error) { return 0, errors.ErrUnsupported }
+
+// IsSilent reports false.
+func IsSilent(uintptr) bool { return false }

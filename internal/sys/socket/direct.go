@@ -1,6 +1,7 @@
 package socket
 
 import (
+	"errors"
 	"io"
 	"net"
 	"os"
@@ -81,11 +82,11 @@ func (d *direct) read(p []byte, now bool) (int, error) {
 	d.in.p = nil
 	switch {
 	case err != nil:
-		return 0, err
+		return 0, d.failure("read", errors.Unwrap(err))
 	case d.in.err == syscall.EAGAIN:
 		return 0, nil
 	case d.in.err != nil:
-		return 0, os.NewSyscallError("read", d.in.err)
+		return 0, d.failure("read", os.NewSyscallError("read", d.in.err))
 	case d.in.n == 0:
 		return 0, io.EOF
 	}
@@ -120,10 +121,18 @@ func (d *direct) write(p []byte, now bool) (int, error) {
 	err := d.out.raw.Write(d.out.try)
 	n := len(p) - len(d.out.rest)
 	d.out.rest = nil
-	if err == nil && d.out.err != nil {
-		err = os.NewSyscallError("write", d.out.err)
+	switch {
+	case err != nil:
+		return n, d.failure("write", errors.Unwrap(err))
+	case d.out.err != nil:
+		return n, d.failure("write", os.NewSyscallError("write", d.out.err))
 	}
-	return n, err
+	return n, nil
+}
+
+// failure returns the error that package net would. That of a syscall.RawConn wraps its cause in the same way.
+func (d *direct) failure(op string, cause error) error {
+	return &net.OpError{Op: op, Net: "tcp", Source: d.LocalAddr(), Addr: d.RemoteAddr(), Err: cause}
 }
 
 // attempt writes as much as the socket accepts. It returns false to wait until the socket is writable.

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -99,7 +100,7 @@ func TestDirectTellsOfABrokenConnection(t *testing.T) {
 		_, err = near.Write([]byte("to nobody"))
 	}
 	var call *os.SyscallError
-	if !errors.As(err, &call) {
+	if !errors.As(err, &call) || !strings.Contains(err.Error(), far.LocalAddr().String()) {
 		t.Errorf("write to a broken connection: %v", err)
 	}
 }
