@@ -28,7 +28,7 @@ import (
 // failoverRun measures how long members wait after a node fails.
 type failoverRun struct {
 	*runner
-	fault, kind           string
+	fault, kind, store    string
 	rooms, large, members int
 	rate                  float64
 	system                string // as for startClusterOf
@@ -50,6 +50,7 @@ func failoverCommand(r *runner, f *flags) action {
 	}
 	f.choiceVar(&m.fault, "kill", "host", "what to kill; stop suspends a host for 10 s. If given, the defaults are 200 ticking rooms of 4", "host", "gateway", "stop")
 	f.StringVar(&m.kind, "kind", m.kind, "room kind of the end-to-end tests; ledger ticks at 10 Hz, so two cores cannot run 10,000. state sends only in its ticks")
+	f.storeVar(&m.store)
 	f.intVar(&m.rooms, "rooms", m.rooms, 1, "number of rooms")
 	f.intVar(&m.large, "large", m.large, 0, "rooms in a second run after each kill of a host, for the ratio; 0 skips it")
 	f.require("large", "0 with -kill gateway", func() bool { return m.large == 0 || m.fault != "gateway" })
@@ -114,6 +115,12 @@ func (m *failoverRun) figure(rooms int) string {
 // start starts a cluster and fills its rooms. If a host is to fail, all rooms are on the first one.
 func (m *failoverRun) start(ctx context.Context, rooms int) (err error) {
 	cfg := cluster.Config{Hosts: 3, Gateways: 2}
+	if m.store == "sqlite" {
+		if cfg.Data, err = os.MkdirTemp(m.dir, "data-"); err != nil {
+			return err
+		}
+		cfg.NoRedis = true
+	}
 	kinds := "e2e"
 	if m.kind == "state" {
 		kinds = ""
@@ -186,7 +193,11 @@ func (m *failoverRun) failHost(ctx context.Context, rooms int) (waits []time.Dur
 		}
 		time.Sleep(50 * time.Millisecond)
 	}
-	used, sig := measureCPU(c.Hosts[1:], c.Gateways, []*cluster.Process{c.Redis}), syscall.SIGKILL
+	groups := [][]*cluster.Process{c.Hosts[1:], c.Gateways}
+	if m.store == "redis" {
+		groups = append(groups, []*cluster.Process{c.Redis})
+	}
+	used, sig := measureCPU(groups...), syscall.SIGKILL
 	if m.fault == "stop" {
 		sig = syscall.SIGSTOP
 	}
@@ -202,7 +213,7 @@ func (m *failoverRun) failHost(ctx context.Context, rooms int) (waits []time.Dur
 	m.add(m.figure(rooms), percentile(waits, 99).Seconds())
 	m.add(fmt.Sprintf("- %d rooms: p50, s", rooms), percentile(waits, 50).Seconds())
 	m.add(fmt.Sprintf("- %d rooms: the first member, s", rooms), percentile(waits, 0).Seconds())
-	for i, of := range []string{"hosts", "gateways", "Redis"} {
+	for i, of := range []string{"hosts", "gateways", "Redis"}[:len(groups)] {
 		m.add(fmt.Sprintf("- %d rooms: CPU of %s per room, us", rooms, of), float64(cpu[i].Microseconds())/float64(rooms))
 	}
 	m.add(fmt.Sprintf("- %d rooms: closed sockets", rooms), float64(m.watch.Load().dropped.Load()))

@@ -63,7 +63,7 @@ var commands = []command{
 	{"latency", 5, latencyCommand, "measures the latency that a journal adds to an input (needs Redis)"},
 	{"ticks", 5, ticksCommand, "measures the tick lag that checkpoints cause (needs Redis)"},
 	{"queries", 10, queriesCommand, "measures queries over all live rooms, also while a host is suspended (needs Redis)"},
-	{"failover", 3, failoverCommand, "kills or suspends a host, or kills a gateway, and measures the recovery (needs Redis)"},
+	{"failover", 3, failoverCommand, "kills or suspends a host, or kills a gateway, and measures the recovery"},
 	{"storm", 0, stormCommand, "kills a gateway with thousands of TLS clients, and measures their reconnection (needs Redis)"},
 	{"drain", 0, drainCommand, "drains, restarts and replaces nodes under load, and checks the clients' history (needs Redis)"},
 	{"restart", 5, restartCommand, "measures the handover of a host with a large state (needs Redis)"},
