@@ -32,7 +32,7 @@ func timeSmallSyncs(dir string) (time.Duration, error) {
 	return times[len(times)/2], errors.Join(err, file.Close(), os.Remove(file.Name()))
 }
 
-// measureKernelThreads starts measuring the kernel's threads, which complete asynchronous writes. used returns the CPU time since
+// measureKernelThreads starts measuring the kernel's threads, which do a part of the writes. used returns the CPU time since
 // then of those that still exist. It is 0 in a container, which hides them.
 func measureKernelThreads() (used func() time.Duration) {
 	before := kernelThreads()

@@ -137,10 +137,7 @@ func (l *ownLog) write(b *logBatch) {
 	defer close(b.done)
 	var err error
 	if b.rotates {
-		var previous logfile.File
-		if previous, err = l.file.Rotate(); previous != nil {
-			l.running.Go(func() { _ = previous.Close() }) // it is synced
-		}
+		err = l.file.Rotate()
 	}
 	if err == nil {
 		b.number, err = l.file.Append(b.data)

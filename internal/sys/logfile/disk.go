@@ -1,8 +1,12 @@
 package logfile
 
 import (
+	"errors"
 	"io/fs"
 	"os"
+	"path/filepath"
+	"runtime"
+	"syscall"
 )
 
 // A Disk holds the files of logs.
@@ -35,3 +39,56 @@ func diskOf(prefix string) Disk {
 type system struct{}
 
 func (system) Remove(path string) error { return os.Remove(path) }
+
+func (system) Create(path string, mode fs.FileMode) (File, error) {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL|syncFlag, mode)
+	if err != nil {
+		return nil, err
+	}
+	return file{f, max(bypassCache(f), sectorSize)}, nil
+}
+
+// file writes only the sectors of a batch, where the file system allows that. The page cache would write 4 KiB.
+//
+// A write blocks its thread. Linux's asynchronous I/O would only move that cost to the kernel's threads, and keeps the sockets of a
+// process that has crashed open for 30 ms, by which it delays the failover.
+type file struct {
+	*os.File
+	unit int64
+}
+
+func (f file) Unit() int64 { return f.unit }
+
+func (f file) Write(p []byte, offset int64) error {
+	if offset == 0 {
+		if err := syncDir(filepath.Dir(f.Name())); err != nil {
+			return err
+		}
+	}
+	_, err := f.WriteAt(p, offset)
+	return err
+}
+
+// syncDir makes a directory's entries durable, unless the system has no means for that.
+func syncDir(path string) error {
+	if runtime.GOOS == "windows" {
+		return nil
+	}
+	dir, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	if err = dir.Sync(); errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported) {
+		err = nil
+	}
+	return errors.Join(err, dir.Close())
+}
+
+// openForReading bypasses the page cache if the writer does, because open(2) warns against mixing both ways.
+func openForReading(path string) (*os.File, error) {
+	f, err := os.Open(path)
+	if err == nil {
+		bypassCache(f)
+	}
+	return f, err
+}

@@ -2,35 +2,11 @@
 
 package logfile
 
-import (
-	"io/fs"
-	"os"
-	"path/filepath"
-)
+import "os"
 
-func (system) Create(path string, mode fs.FileMode) (File, error) {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL|os.O_SYNC, mode)
-	if err != nil {
-		return nil, err
-	}
-	return file{f}, nil
-}
+const syncFlag = os.O_SYNC
 
-type file struct{ *os.File }
-
-func (file) Unit() int64 { return sectorSize }
-
-func (f file) Write(p []byte, offset int64) error {
-	if offset == 0 {
-		if dir, err := os.Open(filepath.Dir(f.Name())); err == nil {
-			_, _ = dir.Sync(), dir.Close() // Windows cannot sync a directory
-		}
-	}
-	_, err := f.WriteAt(p, offset)
-	return err
-}
-
-func openForReading(path string) (*os.File, error) { return os.Open(path) }
+func bypassCache(*os.File) (unit int64) { return 0 }
 
 // presence returns a function that reports whether a file exists.
 func presence(path string) func() bool {

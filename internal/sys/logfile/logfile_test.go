@@ -54,8 +54,7 @@ func TestReaderFollowsTheWriter(t *testing.T) {
 	wg.Go(func() {
 		for n := uint64(1); n <= batches; n++ {
 			if n%40 == 0 {
-				previous, err := w.Rotate()
-				if err := errors.Join(err, previous.Close()); err != nil {
+				if err := w.Rotate(); err != nil {
 					t.Error(err)
 				}
 			}

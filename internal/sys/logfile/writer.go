@@ -78,20 +78,19 @@ func (w *Writer) zeros(n int64) []byte {
 	return w.buffer[:n]
 }
 
-// Rotate makes the next batch the first of a file. It returns the previous file, which the caller must close, or nil if that is
-// still empty and stays in use. Closing can take a few hundredths of a second.
-func (w *Writer) Rotate() (previous File, err error) {
+// Rotate makes the next batch the first of a file.
+func (w *Writer) Rotate() error {
 	if w.offset == 0 {
-		return nil, nil
+		return nil
 	}
 	name := Name{w.name.Prefix, w.name.Log, w.next}
 	f, err := diskOf(name.Prefix).Create(name.Path(), w.mode)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	previous = w.file
+	_ = w.file.Close() // it is synced
 	w.name, w.file, w.offset, w.size, w.buffer = name, f, 0, 0, nil
-	return previous, nil
+	return nil
 }
 
 // Close closes the current file. It does not seal the log.
