@@ -24,7 +24,10 @@ func Messages() []api.Kind {
 		{Name: "journaled", New: relays, Routes: routes, Durability: api.Journal(), Tasks: tasks, EmptyAfter: time.Hour, CreatedBy: anybody},
 		{Name: "checkpointed", New: relays, Routes: routes, Durability: api.Checkpoint(time.Second), EmptyAfter: time.Hour, CreatedBy: anybody},
 		{Name: "large", New: largeRelay, Routes: routes, Durability: api.Checkpoint(time.Second), EmptyAfter: time.Hour, CreatedBy: anybody},
-		{Name: "sender", New: func() api.Handler { return new(sender) }, Routes: []api.Route{api.OnMessage((*sender).receive)}, Durability: api.None()},
+		{
+			Name: "sender", New: func() api.Handler { return new(sender) }, Routes: []api.Route{api.OnMessage((*sender).receive)},
+			Durability: api.None(), CreatedBy: anybody,
+		},
 	}
 }
 
