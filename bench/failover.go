@@ -57,7 +57,7 @@ func failoverCommand(r *runner, f *flags) action {
 	f.intVar(&m.members, "members", m.members, 1, "members per room")
 	f.Float64Var(&m.rate, "rate", m.rate, "inputs per second per member")
 	f.StringVar(&r.profiles, "profiles", "", "write the surviving nodes' CPU profiles of the last kill to this directory")
-	release := f.String("release", "", "version or commit to compare with: each round also fails a host of that, and -large is ignored")
+	release := f.String("release", "", "version or commit to compare with, or release for the last one: each round also fails a host of that, and -large is ignored")
 	f.require("release", "empty with -kill gateway", func() bool { return *release == "" || m.fault != "gateway" })
 	return func(ctx context.Context) error {
 		if *release != "" {

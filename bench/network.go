@@ -55,9 +55,6 @@ func (r *runner) buildWithClients(ctx context.Context, gamePackage string, names
 		return nil, fmt.Errorf("run this in the repository's root: %w", err)
 	}
 	for _, version := range names {
-		if version == lastRelease {
-			version = ""
-		}
 		name, what := findRelease(string(releases), version)
 		r.progress.line("building %s", name)
 		s, err := network.Build(ctx, r.programs, what, gamePackage)

@@ -27,8 +27,14 @@ var ordinaryFigures = []string{"per state", "input to state"}
 
 var moveFigures = []string{"CPU per move", "a move, p", "disk writes", "bytes to players"}
 
+// A minute covers one flush of the host's log to the database.
+const movesFor, fewMoves = "saving -rounds 1 -duration 60s -only tables-colyseus", "-tables 20 -duration 4s"
+
 var targets = []target{
-	{"moves", "saving -only tables,tables-colyseus,tables-redis-colyseus -rounds 3 -duration 15s", "-rounds 1 -tables 20 -duration 4s", "", moveFigures},
+	{"moves", movesFor + ",tables,tables-redis-colyseus", fewMoves, "", moveFigures},
+	{"small", movesFor + " -tables 10", "-duration 4s", "10 ", moveFigures},
+	{"large", movesFor + " -tables 4000 -admit-all", fewMoves, "4,000 ", moveFigures},
+	{"hosts", movesFor + " -hosts 2", fewMoves, "two hosts, ", moveFigures},
 	{"world", "saving -only world -rounds 3 -duration 15s", "-rounds 1 -players 20 -duration 3s", "", []string{"CPU per player", "disk writes", "a request"}},
 	{"royale", "royale -only royale -rounds 3", "-rounds 1 -duration 1s", "royale: ", []string{"per tick"}},
 	{"states", "shared -only large,decode", "-rounds 1", "", []string{"host, ", "web client"}},
@@ -44,6 +50,7 @@ var targets = []target{
 		"-rounds 1 -repeats 0 -clients 1000 -heartbeat 1s -duration 1s", "idle members that the gateway pings as often: ", []string{"% of one CPU"}},
 	{"rows", "rows", "-rounds 1 -only pointers", "", []string{"per tick"}},
 	{"failover", "failover -rounds 5", "-rounds 1 -rooms 200 -large 1000", "", []string{"host killed"}},
+	{"takeover", "failover -kill host -store sqlite -members 10 -rate 2 -rounds 5 -release " + lastRelease, "-rounds 1", "SQLite: ", []string{"host killed"}},
 	{"arena", "compare -systems limpet,gorilla,rawc -pin -duration 2s -clients 2500", "-rounds 1 -repeats 0 -clients 500",
 		"arena: ", []string{"CPU, x"}},
 	{"broadcast", "compare -scenario broadcast -systems limpet,gorilla,rawc -pin -duration 3s", "-rounds 1 -repeats 0 -duration 1s",
