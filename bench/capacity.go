@@ -7,7 +7,7 @@ import "context"
 // The constants of the formulas in docs/operations/scaling.md.
 const (
 	memberKiB    = 1.4
-	memberTLSKiB = 11
+	memberTLSKiB = 15
 	roomKiB      = 30 // beside twice its state
 	processMiB   = 15
 	savedKiB     = 1.5 // of a saved room in Redis, beside its state
