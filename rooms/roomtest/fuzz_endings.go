@@ -6,10 +6,13 @@ import (
 	"maps"
 	"math/bits"
 	"math/rand/v2"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/limpet-games/limpet/rooms"
 )
 
 // Ticks use up the work of a random script within seconds, long before a match ends. An ending is a script that repeats
@@ -206,13 +209,20 @@ func (g *fuzzer) playEnding(e ending, maxWork int) *run {
 	})
 }
 
-// warnOfTimers names the timers that have never fired. It fails no test, because a game may always stop a timer in time.
+// isLibrary reports whether a kind's handler belongs to one of Limpet's own packages.
+func (g *fuzzer) isLibrary(kind string) bool {
+	return slices.ContainsFunc(g.Kinds, func(k rooms.Kind) bool {
+		return k.Name == kind && runtimeFunction.MatchString(reflect.Indirect(reflect.ValueOf(k.New())).Type().PkgPath()+".")
+	})
+}
+
+// warnOfTimers names the game's timers that have never fired. It fails no test, because a game may always stop a timer in time.
 func (g *fuzzer) warnOfTimers() {
 	g.t.Helper()
 	named := map[timerName]bool{}
 	unfired := slices.DeleteFunc(g.unfired(), func(id timerID) (repeated bool) {
 		repeated, named[id.timerName] = named[id.timerName], true
-		return repeated
+		return repeated || g.isLibrary(id.kind)
 	})
 	if len(unfired) == 0 {
 		return

@@ -9,6 +9,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/leaderboard"
 	"github.com/limpet-games/limpet/rooms/roomtest"
 )
 
@@ -100,5 +101,21 @@ func TestFuzzNamesTimersThatNeverFired(t *testing.T) {
 		if roomtest.Fuzz(log, g); strings.Contains(log.String(), finding) != (c.ignore == nil) {
 			t.Errorf("with %+v, the log is: %s", c, log.String())
 		}
+	}
+}
+
+type winner struct{ rooms.Base }
+
+func TestFuzzNamesNoTimersOfALibrary(t *testing.T) {
+	t.Chdir(t.TempDir())
+	log := &logged{T: t}
+	wins := leaderboard.New(leaderboard.Config{Name: "wins", Shards: 2})
+	win := func(_ *winner, r rooms.Room, m rooms.Member, _ Punch) error {
+		return wins.Submit(r, leaderboard.Score{User: m.User(), Score: 1})
+	}
+	kind := rooms.Kind{Name: "ring", New: func() rooms.Handler { return new(winner) }, Routes: []rooms.Route{rooms.OnInput(win)}}
+	roomtest.Fuzz(log, roomtest.Game{Kinds: append(wins.Kinds(), kind)})
+	if strings.Contains(log.String(), "never fired") {
+		t.Errorf("the log is: %s", log.String())
 	}
 }
