@@ -112,7 +112,7 @@ func whyNoTLS(err error) string {
 	case errors.As(err, &timeout) && timeout.Timeout():
 		return peerIsHung
 	case errors.Is(err, io.EOF), socket.Reset(err):
-		return reason.TextPeerClosed + ": it has crashed, is shutting down, has too many links, or has no --cluster-key-file"
+		return reason.TextPeerClosed + ": it is shutting down, has crashed, has too many links, or has no --cluster-key-file"
 	}
 	return "the peer belongs to another cluster, or has another key or CA"
 }
