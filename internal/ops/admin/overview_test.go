@@ -37,6 +37,7 @@ func TestOverviewAsksAllNodesAndCountsThem(t *testing.T) {
 			}
 			return nil
 		})
+		synctest.Wait() // for the checks that a change of the view starts
 		o := gate.overview(t)
 		if len(o.Gateways) != 1 || len(o.Hosts) != 2 || o.Rooms[1].Room != "chat/host-2" || o.Rooms[1].Epoch != 7 || o.Hosts[0].Members != 2 {
 			t.Errorf("overview is %+v", o)
