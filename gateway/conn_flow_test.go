@@ -394,9 +394,7 @@ func TestNarrowDownlinkIsNoticedBehindABusyUplink(t *testing.T) {
 		p.play(10 * time.Second)
 		p.net.SetRateTo(riderIP, herdRate/2)
 		p.play(90 * time.Second) // the path buffers so much that the socket never fills
-		// The window may hold a round trip of output, and a queue that does not yet make a pong late.
-		const roundTrip, toleratedQueue = 1040 * time.Millisecond, 400 * time.Millisecond
-		if e := p.play(time.Minute); !e.throttled || e.median() > roundTrip+toleratedQueue {
+		if e := p.play(time.Minute); !e.throttled || e.median() > time.Second {
 			t.Error(e)
 		}
 	})
