@@ -98,10 +98,11 @@ func (r *runner) checkOutRelease(ctx context.Context, version string) (name, che
 // findRelease looks a version up in the list of releases. The empty one and lastRelease are the last, and any other is taken as a commit.
 func findRelease(list, version string) (name, commit string) {
 	name, commit = version, version
+	wantsLast := version == "" || version == lastRelease
 	for line := range strings.Lines(list) {
 		fields := strings.Fields(line)
 		isRelease := len(fields) == 2 && !strings.HasPrefix(line, "#")
-		if isRelease && (version == "" || version == lastRelease || version == fields[0]) {
+		if isRelease && (wantsLast || version == fields[0]) {
 			name, commit = fields[0], fields[1]
 		}
 	}
