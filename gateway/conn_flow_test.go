@@ -394,7 +394,7 @@ func TestNarrowDownlinkIsNoticedBehindABusyUplink(t *testing.T) {
 		p.play(10 * time.Second)
 		p.net.SetRateTo(riderIP, herdRate/2)
 		p.play(90 * time.Second) // the path buffers so much that the socket never fills
-		if e := p.play(time.Minute); !e.throttled || e.median() > time.Second {
+		if e := p.play(5 * time.Minute); !e.throttled || e.median() > time.Second {
 			t.Error(e)
 		}
 	})

@@ -27,8 +27,9 @@ type sample struct {
 	acked     int64 // those of them that no earlier pong acknowledged
 }
 
-// window is a limit for unacknowledged output. It doubles in each round trip that finds no queue. After a round in which
-// every pong found one, it becomes what the path delivers in a round trip and targetQueue.
+// window is a limit for unacknowledged output. It doubles in each round trip that finds no queue, and grows by half if a long
+// path leaves that in doubt. After a round in which every pong found a queue, it becomes what the path delivers in a round trip and
+// targetQueue.
 type window struct {
 	size  int32 // in bytes
 	first int32 // the size at the last restart
@@ -81,8 +82,11 @@ func (w *window) observe(s sample) {
 // when the window last became full.
 func (w *window) follow(now, base, fullAt time.Duration, s sample) verdict {
 	prompt := base + max(targetQueue/2, base/3) // a long round trip is mostly the queue of others, which varies
-	if inUse := s.inFlight >= int64(w.step()); inUse && s.roundTrip < prompt {
+	switch inUse := s.inFlight >= int64(w.step()); {
+	case inUse && s.roundTrip < base+targetQueue/2:
 		w.grow(s.acked)
+	case inUse && s.roundTrip < prompt: // the queue may be the window's own, which doubling would overfill for seconds
+		w.grow(s.acked / 2)
 	}
 	if now-w.began < max(roundTime, 2*base) {
 		return undecided
