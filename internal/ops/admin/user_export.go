@@ -127,14 +127,17 @@ func (s *server) exportUser(ctx context.Context, o api.UserOrder) (a api.UserDat
 	if err := checkUser(o.User); err != nil {
 		return a, err
 	}
-	if a, err = s.collectUser(ctx, o.User); err != nil || !a.Unknown {
+	if a, err = s.collectUser(ctx, o.User); err != nil {
 		return a, err
+	}
+	if a.Unknown = a.Unknown && s.isAbsent(ctx, o.User); !a.Unknown {
+		return a, nil
 	}
 	a.Deleted, err = unwrap(hostWasDeleted.atAny(ctx, s, o))
 	return a, err
 }
 
-// collectUser returns all data of a user, or an error.
+// collectUser returns all data of a user, or an error. Its Unknown does not consider whether the user is online.
 func (s *server) collectUser(ctx context.Context, user string) (a api.UserData, err error) {
 	all, err := s.userRooms(ctx, user)
 	if err != nil {
@@ -159,6 +162,6 @@ func (s *server) collectUser(ctx context.Context, user string) (a api.UserData, 
 	events := s.collectEvents(ctx, api.EventsOrder{Period: api.Period{Within: history.Keep.Seconds()}, User: user, Most: maxEvents}, nil)
 	a.History = slices.DeleteFunc(append([]api.Event{}, events.Events...), func(e api.Event) bool { return e.User != user })
 	played := slices.ContainsFunc(a.History, func(e api.Event) bool { return e.What != history.Order })
-	a.Unknown = len(a.Rooms)+len(a.Global) == 0 && !played && s.isAbsent(ctx, user)
+	a.Unknown = len(a.Rooms)+len(a.Global) == 0 && !played
 	return a, allReached(api.Reached{Asked: events.Asked, Missing: events.Missing})
 }
