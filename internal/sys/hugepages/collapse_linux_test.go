@@ -53,6 +53,9 @@ func TestCollapseTakesOnlyMemoryThatIsInUse(t *testing.T) {
 	before := resident(unusedAt)
 	var c Collapser
 	c.Collapse(t.Context(), time.Hour)
+	if available() && !program.isEmpty() && c.program.next <= program.next {
+		t.Error("the code has not been tried")
+	}
 	if got := resident(unusedAt); available() && got != before {
 		t.Errorf("%d pages of unused memory are resident, and %d were", got, before)
 	}
