@@ -296,10 +296,12 @@ var gossipLevels = []struct {
 	{[]byte("[ERR]"), zerolog.WarnLevel},
 }
 
-// expected holds substrings of the warnings that graceful shutdowns and handovers cause.
+// expected holds substrings of the warnings that shutdowns, restarts and handovers cause.
 var expected = [][]byte{
 	[]byte("use of closed network connection"), // this process is shutting down
 	[]byte("Refuting an alive message"),        // other nodes still gossip about the state before a handover
+	[]byte("Got ping for unexpected node"),     // they still probe the previous process at this address
+	[]byte("Failed fallback TCP ping: EOF"),    // the other end of that
 }
 
 // Write handles one line of the form "date time [LEVEL] memberlist: text".

@@ -399,6 +399,8 @@ func TestGossipLog(t *testing.T) {
 	fmt.Fprintf(log, "2026/01/02 03:04:05 [ERR] memberlist: Push/Pull with x failed: EOF\n")
 	fmt.Fprintf(log, "2026/01/02 03:04:05 [DEBUG] memberlist: detail\n")
 	fmt.Fprintf(log, "2026/01/02 03:04:05 [WARN] memberlist: Refuting an alive message for 'a#1' (10.0.0.1:1) meta:([1 2] VS [1 3]), detail\n")
+	fmt.Fprintf(log, "2026/01/02 03:04:05 [WARN] memberlist: Got ping for unexpected node 'a#1' detail\n")
+	fmt.Fprintf(log, "2026/01/02 03:04:05 [ERR] memberlist: Failed fallback TCP ping: EOF detail\n")
 	if got := out.String(); !strings.Contains(got, `"level":"warn"`) || !strings.Contains(got, `"text":"Push/Pull with x failed: EOF"`) || strings.Contains(got, "detail") {
 		t.Errorf("logged %s", got)
 	}

@@ -62,8 +62,8 @@ func (d door) Admit(r *http.Request, from netip.Addr) (token []byte, no *socket.
 				"configure it to send the header, and set --require-proxy-protocol")
 	} else if g.sockets.TrustsProxy(from) {
 		g.warnings.noClientAddress.Once(&g.setupLog).Stringer("address", from).
-			Msg("proxy sends no client address, so per-address limits do not apply to its clients: " +
-				"configure it to set " + cmp.Or(g.cfg.ClientIPHeader, "X-Forwarded-For") + ", or use --proxy-protocol")
+			Msg("peer sends no client address, so per-address limits do not apply to it: if it is a proxy, " +
+				"configure it to set " + cmp.Or(g.cfg.ClientIPHeader, "X-Forwarded-For") + ", or use gatewayd's --proxy-protocol")
 	}
 	if !g.addresses.AllowHandshake(from, time.Now()) {
 		return nil, &socket.Rejection{Status: http.StatusTooManyRequests, Text: reason.TextAddressHandshakes,

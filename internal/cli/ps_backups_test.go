@@ -15,8 +15,8 @@ func TestPsShowsBackups(t *testing.T) {
 			To: "/b", Local: true, Last: last, AgeMS: new(int64(720_400)), Oldest: last.Add(-171 * time.Hour), Count: 31,
 			Bytes: 93 << 20, LimitBytes: 5 << 30,
 		}},
-		"unknown until s3://b answers": {Remote: &api.RemoteBackups{To: "s3://b", Unlisted: true}},
-		"s3://b has 19":                {Remote: &api.RemoteBackups{To: "s3://b", Count: 19}},
+		"not known yet; looking in s3://b": {Remote: &api.RemoteBackups{To: "s3://b", Unlisted: true}},
+		"s3://b has 19":                    {Remote: &api.RemoteBackups{To: "s3://b", Count: 19}},
 	} {
 		var out strings.Builder
 		err := printPs(&out, verdict{}, api.Overview{Gateways: []api.NodeReport{{}, {Backups: b}}})
