@@ -77,7 +77,7 @@ export async function playgroundProposesJoins(browser, url, errors) {
     assert.ok((await page.locator('.player .title').last().textContent()).startsWith(name));
     if (name === 'profile') {
       await page.getByLabel('Input', { exact: true }).fill('{"type":"SetName","name":"x"}');
-      await page.tap('.composer .strong');
+      await page.locator('.composer .strong').press('Enter'); // the first state may move the button from under a tap
       await page.locator('.sent li', { hasText: 'SetName' }).locator('.bad', { hasText: 'refused: ' }).scrollIntoViewIfNeeded();
       await shoot(page, 'playground-refusal');
     }
