@@ -32,7 +32,7 @@ func (g *recoveryRun) compareOnRedis(ctx context.Context) error {
 	}() // or the runner does
 	model := filepath.Join(g.dir, fmt.Sprint(g.rooms), "data", datadir.Store)
 	var without float64
-	err := g.onRedis(ctx, "plain", model, nil, func(c *cluster.Cluster, _ string) (err error) {
+	err := g.onRedis(ctx, "plain", model, nil, func(c *cluster.Cluster) (err error) {
 		if _, err := cluster.Drain(ctx, c.Hosts[1], "host-1", nil); err != nil {
 			return err
 		}
@@ -43,22 +43,22 @@ func (g *recoveryRun) compareOnRedis(ctx context.Context) error {
 		return err
 	}
 	flags := []string{"--backup-to", g.storage.URL("cluster"), "--backup-key", g.key.Text(), "--backup-dir", g.dirOf("remote")}
-	return g.onRedis(ctx, "remote", model, flags, func(c *cluster.Cluster, url string) error {
+	return g.onRedis(ctx, "remote", model, flags, func(c *cluster.Cluster) error {
 		if err := g.measureHosts(ctx, c, without); err != nil {
 			return err
 		}
-		if _, err := cluster.Output(ctx, ".", "redis-cli", "-u", url, "flushall"); err != nil {
+		if _, err := cluster.Output(ctx, ".", "redis-cli", "-u", c.RedisURL(), "flushall"); err != nil {
 			return err
 		}
 		began := time.Now()
-		_, err := cluster.Output(ctx, ".", "taskset", "-c", "0", g.game, "restore", flags[1], flags[2], flags[3], "--redis", url)
+		_, err := cluster.Output(ctx, ".", "taskset", "-c", "0", g.game, "restore", flags[1], flags[2], flags[3], "--redis", c.RedisURL())
 		g.add("restore of a lost Redis under running hosts, s", time.Since(began).Seconds())
 		return err
 	})
 }
 
 // onRedis copies a SQLite store to a new Redis, and calls f while two hosts run on that. Redis shares CPU 1 with the bots.
-func (g *recoveryRun) onRedis(ctx context.Context, name, store string, flags []string, f func(c *cluster.Cluster, url string) error) error {
+func (g *recoveryRun) onRedis(ctx context.Context, name, store string, flags []string, f func(*cluster.Cluster) error) error {
 	g.progress.line("starting the cluster %q", name)
 	dir, ip := g.dirOf(name), cluster.NewLoopback().Addr(cluster.NodeRedis)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -79,7 +79,7 @@ func (g *recoveryRun) onRedis(ctx context.Context, name, store string, flags []s
 	if err != nil {
 		return err
 	}
-	return errors.Join(f(c, url), c.Stop())
+	return errors.Join(f(c), c.Stop())
 }
 
 // playOn returns the players' p99 in milliseconds. It calls settled once they have all arrived.

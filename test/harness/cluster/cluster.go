@@ -179,7 +179,7 @@ func (c *Cluster) join() string {
 }
 
 // RedisURL is the address of the checkpoint store.
-func (c *Cluster) RedisURL() string { return redisURL(c.addr(NodeRedis)) }
+func (c *Cluster) RedisURL() string { return cmp.Or(c.cfg.RedisURL, redisURL(c.addr(NodeRedis))) }
 
 // URLs are the gateways' public addresses.
 func (c *Cluster) URLs() []string {
