@@ -51,9 +51,9 @@ func TestCollapseTakesOnlyMemoryThatIsInUse(t *testing.T) {
 		t.Fatalf("%d pages are resident", resident(usedAt))
 	}
 	before := resident(unusedAt)
-	var c Collapser
+	c := Collapser{program: newRegion(unusedAt, unusedAt+size)} // the test's own code is smaller than a huge page
 	c.Collapse(t.Context(), time.Hour)
-	if available() && !program.isEmpty() && c.program.next <= program.next {
+	if available() && !c.program.isEmpty() {
 		t.Error("the code has not been tried")
 	}
 	if got := resident(unusedAt); available() && got != before {
