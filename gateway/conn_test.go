@@ -67,7 +67,6 @@ func TestBadInput(t *testing.T) {
 		"bad kind of a list":   {[]encoder{hello(), wire.Browse{Ref: 3, Kind: "?"}}, wire.CodeBadRequest, 0},
 		"no ref of a join":     {[]encoder{hello(), wire.Join{Kind: "chat", Name: "r1"}}, wire.CodeBadRequest, 0},
 		"no ref of a resume":   {[]encoder{hello(), wire.Resume{}}, wire.CodeBadRequest, 0},
-		"list of 0.13.0":       {[]encoder{hello(), raw{byte(typeList), 0, 0, 0, 1, 1, 'a', 0, 0}}, wire.CodeBadRequest, 0},
 		"no ref of a list":     {[]encoder{hello(), wire.Browse{Kind: "chat"}}, wire.CodeBadRequest, 0},
 		"no ref of a find":     {[]encoder{hello(), wire.Find{Kind: "chat"}}, wire.CodeBadRequest, 0},
 		"no ref of a browse":   {[]encoder{hello(), wire.Browse{Kind: "chat"}}, wire.CodeBadRequest, 0},

@@ -44,8 +44,6 @@ func (c *conn) Handle(msg []byte) error {
 		return c.handleSettings(msg)
 	case wire.TypeResume:
 		return c.handleResume(msg)
-	case typeList:
-		return c.rejectRequest(msg, errList)
 	case wire.TypeFind:
 		return c.handleFind(msg)
 	case wire.TypeBrowse:

@@ -39,8 +39,6 @@ func Main(game Game) {
 	if filepath.Base(os.Args[0]) == "gatewayd" && !a.program.Handles(args) { // a link, as in images
 		args = append([]string{"gatewayd"}, args...)
 	}
-	leaveArchiveToServe013(args)
-	args = unitsRollout(args)
 	streams := cli.Streams{In: os.Stdin, Out: resultStream(), Err: os.Stderr}
 	switch {
 	case len(args) == 0:

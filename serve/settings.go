@@ -76,7 +76,6 @@ func newSettings(command, about string) (*settings, error) {
 	f.Bool(&s.noGuests, "no-guests", "admit only players with a token of your own; turns accounts off")
 	f.Int(&s.hosts, "hosts", 2, 1, 16, "room hosts; a new server with a single CPU has one")
 	f.String(&s.redis, "redis", "", "URL", "Redis store, in place of the embedded one")
-	f.IgnoreSync()
 	f.String(&s.ops, "ops", "", "HOST:PORT", "operations listener of the gateway; defaults to that of the last run, at first "+
 		defaultOps+" if that is free", flags.OptionalAddr)
 	f.Duration(&s.confirmAfter, "confirm-after", 10*time.Minute, 0, 365*24*time.Hour,

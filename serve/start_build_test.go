@@ -88,10 +88,4 @@ func TestOnlyADeliberateReturnIsARollback(t *testing.T) {
 	m.upload("next", variant{Version: "v3"})
 	m.run(0, "would run v3", "rollout", "--dry-run", "next")
 	m.hostsRun(1, "v1")
-	oldUnit := m.command("reload", filepath.Join(m.home, "mygame")) // as install of 0.13.0 has written it
-	oldUnit.Dir, oldUnit.Path = string(m.data), "./"+filepath.Join(currentLink, binDir, "serve-test")
-	oldUnit.Args[0] = oldUnit.Path
-	if out, err := oldUnit.CombinedOutput(); err != nil || !strings.Contains(string(out), "already running") {
-		t.Errorf("an old unit's reload: %v: %s", err, out)
-	}
 }

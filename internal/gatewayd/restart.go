@@ -49,8 +49,6 @@ type handover struct {
 	Connections int       `json:"connections"` // that were closed for it
 	Since       time.Time `json:"since"`       // when the process stopped accepting players
 	OwnKey      []byte    `json:"own_key"`     // see gateway.Config
-
-	Sockets *socketsFile `json:"players"` // see release_013.go
 }
 
 const (
@@ -118,10 +116,6 @@ func (r *restarter) execNext(ctx context.Context, t daemon.Target) error {
 	defer r.detector.TellBack(r.cluster.ID, restartTimeout)
 	fault.Point("pass.halted")
 
-	if err := next.writeSocketsFile(); err != nil {
-		return err
-	}
-	defer daemon.CloseKept(next.Sockets.FD)
 	undo, told := r.wiring.ResetStopSignals()
 	defer undo()
 	if told || ctx.Err() != nil {
@@ -211,7 +205,7 @@ func inherited(p *daemon.Wiring) (*handover, error) {
 	if err := json.Unmarshal(p.Inherited.Parts, &h); err != nil {
 		return nil, fmt.Errorf("read handover from the previous process: %w", err)
 	}
-	return &h, h.readSocketsFile()
+	return &h, nil
 }
 
 // listener returns the listener for clients, inherited from the previous process if there was one.

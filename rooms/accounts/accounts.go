@@ -55,7 +55,6 @@ func New(cfg Config) http.Handler {
 	mux.Handle("POST /auth/remove-login", endpoint(removeLogin))
 	mux.Handle("POST /auth/move-login", endpoint(moveLogin))
 	mux.Handle("POST /auth/dismiss", endpoint(dismiss))
-	addCookie(mux)
 	for _, name := range h.names { // so that a provider that fails is reported although the others work
 		mux.HandleFunc("GET /auth/callback/"+name, h.callback)
 	}

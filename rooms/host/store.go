@@ -44,7 +44,6 @@ func (s *storeFlags) register(f *flags.Set) {
 	s.redisTLS.Register(f)
 	f.String(&s.dir, "data", "", "DIR",
 		"SQLite store directory on a local disk; hosts on one machine can share it")
-	f.IgnoreSync()
 	f.Int(&s.maxBytes, "checkpoint-bytes", snapshot.HostMaxBytes, 4<<10, 16<<20,
 		"maximum checkpoint size after compression, up to 16 MiB; larger ones are rejected and reported")
 	s.registerKeys(f)

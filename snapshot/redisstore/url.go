@@ -170,7 +170,6 @@ func parameters(o *redis.UniversalOptions, query string) (Settings, error) {
 			set.AllowEviction, err = truth(name, v)
 		case "assume_durable":
 			set.AssumeDurable, err = truth(name, v)
-		case spreadParameter:
 		case "wait_replicas":
 			set.WaitReplicas, err = replicas(name, v)
 		default:

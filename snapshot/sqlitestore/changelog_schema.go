@@ -26,11 +26,11 @@ type catalog struct {
 	Tables  []string // statements
 	Others  []string // statements for indexes, views and triggers
 
-	layout       layout
-	copied       []copiedTable
-	hasLog       bool
-	ofRelease013 bool   // that log must make way for a new one
-	fingerprint  string // of the store's ID and whole schema, with the triggers of the log
+	layout      layout
+	copied      []copiedTable
+	hasLog      bool
+	ignoresLogs bool   // that log is blind to what hosts write to theirs, and must make way for a new one
+	fingerprint string // of the store's ID and whole schema, with the triggers of the log
 }
 
 // copiedTable is a table whose rows are copied in units.
@@ -73,7 +73,7 @@ func readCatalog(c *conn) (l catalog, err error) {
 		switch {
 		case strings.HasPrefix(name, "_backup"):
 			l.hasLog = l.hasLog || name == "_backup_state"
-			l.ofRelease013 = l.ofRelease013 || name == triggerOfRelease013
+			l.ignoresLogs = l.ignoresLogs || name == triggerOnLogged
 			continue
 		case kind != "table":
 			l.Others = append(l.Others, statement)
@@ -133,7 +133,7 @@ const maxChanges = 2_000_000
 
 // readState reads the log's ID and note, and reports whether the log is intact and has seen every change since it began.
 func (l *ChangeLog) readState() (valid bool, err error) {
-	if !l.catalog.hasLog || l.catalog.ofRelease013 {
+	if !l.catalog.hasLog || l.catalog.ignoresLogs {
 		return false, nil
 	}
 	err = l.conn.QueryRow("SELECT id, note FROM _backup_state WHERE fingerprint = ?", l.catalog.fingerprint).Scan(&l.id, &l.note)

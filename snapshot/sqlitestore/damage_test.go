@@ -24,7 +24,7 @@ var randomFlips = flag.Int("flips", 20, "bits that TestFlippedBitsInTheSpoolStop
 const pageSize = 4096
 
 // dropWitnesses gives a file the layout of 0.10.0.
-const dropWitnesses = `DROP TRIGGER logged_claim; DROP TABLE _log; DROP TABLE _logged; ALTER TABLE lease DROP COLUMN logs;
+const dropWitnesses = `DROP TABLE _log; DROP TABLE _logged; ALTER TABLE lease DROP COLUMN logs;
 	DROP TRIGGER witness_insert; DROP TRIGGER witness_delete; DROP TABLE _witness;
 	ALTER TABLE journal DROP COLUMN sum; ALTER TABLE spool_writer DROP COLUMN tally;`
 

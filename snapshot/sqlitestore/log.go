@@ -47,9 +47,8 @@ type hostLog struct {
 	own     atomic.Pointer[ownLog] // nil until a room has entered
 	running sync.WaitGroup         // the goroutines of all that this process has had
 
-	closing          atomic.Bool
-	paused           atomic.Bool
-	besideRelease013 atomic.Bool
+	closing atomic.Bool
+	paused  atomic.Bool
 
 	writes map[wire.RoomID]int // to rows, since the last flush
 
@@ -100,7 +99,7 @@ func (h *hostLog) wrote(tx *conn, d *draft) error {
 
 // isShunned reports whether all rooms must leave their logs. It may be called at any time.
 func (h *hostLog) isShunned() bool {
-	return h.closing.Load() || h.paused.Load() || h.besideRelease013.Load()
+	return h.closing.Load() || h.paused.Load()
 }
 
 // begin begins a log. If it cannot create the files it returns none, because writes can still go to the rows.

@@ -13,10 +13,13 @@ import (
 //
 // _logged has the rooms whose rows may lack records of a log. The upper half of a key is the ID of that log. A room gets a new
 // key whenever it enters a log, and records with other keys do not count.
+//
+// Hosts set lease.logs, because those of 0.14.0 write no log beside a lease without it.
 const logSchema = `
 CREATE TABLE _log (id INTEGER PRIMARY KEY, first INTEGER NOT NULL, last INTEGER NOT NULL, seen INTEGER NOT NULL, committed INTEGER NOT NULL);
 CREATE TABLE _logged (key INTEGER PRIMARY KEY, name TEXT NOT NULL UNIQUE);
-` + release013Schema
+ALTER TABLE lease ADD COLUMN logs INTEGER NOT NULL DEFAULT 0;
+`
 
 // logSuffix, after the path of the database, is the prefix of the logs' files.
 const logSuffix = "-log"

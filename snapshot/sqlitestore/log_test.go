@@ -10,7 +10,6 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -602,53 +601,20 @@ func TestReadBeginsAgainAfterAFlush(t *testing.T) {
 	})
 }
 
-func TestNoRoomIsLoggedBesideAHostOf013(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s, claims := loggedTo(t, fastDir(t), 4)
-		const claimAs013 = "UPDATE room SET epoch = epoch + 1 WHERE name = 'k/r0'"
-		if _, err := s.write.Exec(claimAs013); err == nil || !strings.Contains(err.Error(), "a later release") {
-			t.Errorf("its claim of a logged room: %v", err)
-		}
-		_, err := s.write.Exec("INSERT INTO lease (holder, expires, seen, spools) VALUES ('old#1/1', ?1 + 2000, ?1, ?1)", nowMS())
-		must(t, err)
-		seq := uint64(4)
-		for _, wantsLog := range []bool{false, true} {
-			tend(t, s)
-			synctest.Wait()
-			for range busyWrites + 1 {
-				seq++
-				must(t, saveAll(t.Context(), s, claims[1:], seq))
-				synctest.Wait()
-			}
-			if n := count(t, s, "_logged"); (n > 0) != wantsLog {
-				t.Errorf("%d rooms are logged", n)
-			}
-			time.Sleep(release013Grace)
-		}
-		_, err = s.write.Exec(claimAs013)
-		must(t, err)
-	})
-}
-
-func TestNoRoomIsLoggedWhile013MakesTheBackups(t *testing.T) {
+func TestChangeLogThatIgnoresLogsIsReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := fastDir(t)
-		s, claims := loggedTo(t, dir, 4)
+		loggedTo(t, dir, 4)
+		old, err := OpenChangeLog(t.Context(), dir)
+		must(t, err)
+		must(t, old.conn.Script(changeTriggers("_logged", "_logged", []string{"key"}))) // as 0.13.0 does
+		fingerprint, err := readFingerprint(old.conn)
+		must(t, errors.Join(err, old.conn.Exec("UPDATE _backup_state SET fingerprint = ?", fingerprint), old.Close()))
 		log, err := OpenChangeLog(t.Context(), dir)
 		must(t, err)
-		must(t, log.conn.Script(changeTriggers("_logged", "_logged", []string{"key"}))) // to that release, it is a table like any other
-		fingerprint, err := readFingerprint(log.conn)
-		must(t, errors.Join(err, log.conn.Exec("UPDATE _backup_state SET fingerprint = ?", fingerprint), log.Close()))
-		for i, wantsLog := range []bool{false, true} {
-			tend(t, s)
-			synctest.Wait()
-			must(t, errors.Join(saveAll(t.Context(), s, claims, uint64(5+2*i)), saveAll(t.Context(), s, claims, uint64(6+2*i))))
-			if n := count(t, s, "_logged"); (n > 0) != wantsLog {
-				t.Errorf("%d rooms are logged", n)
-			}
-			log, err = OpenChangeLog(t.Context(), dir)
-			must(t, err)
-			must(t, log.Close())
+		must(t, log.Close())
+		if log.id == old.id {
+			t.Error("the backups continue a chain that lacks the writes in logs")
 		}
 	})
 }

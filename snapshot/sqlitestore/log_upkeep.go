@@ -57,7 +57,7 @@ func (s *Store) tendIfDue(urgent bool) {
 	u.began, u.cancel = time.Now(), cancel
 	u.running.Go(func() {
 		// What fails here also fails the writes of callers, who report it. The next upkeep tries again.
-		_, _ = s.flush(ctx), s.tidy(ctx, s.hostLog.besideRelease013.Load())
+		_, _ = s.flush(ctx), s.tidy(ctx, false)
 		cancel()
 		u.mu.Lock()
 		defer u.mu.Unlock()

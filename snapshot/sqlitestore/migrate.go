@@ -24,11 +24,15 @@ func readLayout(q *conn) (l layout, err error) {
 // not in a ring.
 const selectHasOlderTrigger = "SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE name = 'spool_apply' AND sql LIKE '%ORDER BY s.id DESC%')"
 
-// dropOlderTriggers removes the triggers with which releases up to 0.13.0 have served hosts that know no spool.
+// triggerOnLogged marks a [ChangeLog] that release 0.13.0 has begun, to which _logged was a table like any other.
+const triggerOnLogged = "_backup__logged_0"
+
+// dropOlderTriggers removes the triggers with which earlier releases have served hosts that know no spool, or no log.
 const dropOlderTriggers = `
 DROP TRIGGER IF EXISTS spool_older_lease;
 DROP TRIGGER IF EXISTS spool_older_renewal;
 DROP TRIGGER IF EXISTS spool_older_claim;
+DROP TRIGGER IF EXISTS logged_claim;
 `
 
 // migrate gives a file the current layout. It writes nothing to one that has it.

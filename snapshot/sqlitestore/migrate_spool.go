@@ -23,8 +23,7 @@ import (
 // already have it. In spool_writer, seen is the time of a write that the writer's rows must have.
 //
 // Deleting a row of spool_writer applies that writer's records. That is a trigger, so that an export or a person
-// with the sqlite3 shell can do it too. Hosts keep lease.spools equal to lease.seen, because those of 0.13.0 spool nothing
-// beside a lease in which they differ.
+// with the sqlite3 shell can do it too. Hosts keep lease.spools equal to lease.seen: see readProgress.
 const spoolSchema = `
 ALTER TABLE lease ADD COLUMN spools INTEGER NOT NULL DEFAULT 0;
 CREATE TABLE spool_writer (id INTEGER PRIMARY KEY AUTOINCREMENT, seen INTEGER NOT NULL);

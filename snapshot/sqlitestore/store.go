@@ -290,16 +290,10 @@ func (s *Store) change(ctx context.Context, f func(tx *conn) error) error {
 // changeLease is like change, for a lease of the given length. A host stops if its lease ends, so that waits neither behind
 // other changes nor for the disk. A power cut ends it anyway, unlike a long lease, which records a fact.
 func (s *Store) changeLease(ctx context.Context, ttl time.Duration, f func(tx *conn) error) error {
-	var needsLogs bool
-	err := s.commit(ctx, &change{urgent: true, volatile: ttl <= storedump.MaxProcessLease, apply: func(tx *conn) (err error) {
-		if needsLogs, err = s.hostLog.lookForRelease013(tx); err != nil {
-			return err
-		}
-		return f(tx)
-	}})
+	err := s.commit(ctx, &change{urgent: true, volatile: ttl <= storedump.MaxProcessLease, apply: f})
 	if err == nil {
 		s.logs.expire()
-		s.tendIfDue(needsLogs)
+		s.tendIfDue(false)
 	}
 	return err
 }

@@ -553,7 +553,7 @@ export class LimpetError extends Error {
 }
 
 export const SUBPROTOCOL: 'limpet.v1';
-/** The version of this client, such as '0.14.0'. */
+/** The version of this client, such as '0.15.0'. */
 export const VERSION: string;
 export function codeName(code: number): string;
 export function isRetryable(code: number): boolean;

@@ -2,4 +2,4 @@
  * The release of this client.
  * @type {string}
  */
-export const VERSION = '0.14.0';
+export const VERSION = '0.15.0';

@@ -230,7 +230,7 @@ func (r *route) onTellLocked(body []byte) error {
 		return err
 	}
 	s := r.sessionOfLocked(w)
-	if s == nil || s.state != live || isLongListError(msg) {
+	if s == nil || s.state != live {
 		return nil
 	}
 	if piece, ok := stateIn(msg, r.at.Epoch); ok {

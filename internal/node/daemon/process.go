@@ -115,6 +115,16 @@ func (b badSetting) Unwrap() error { return b.error }
 // BadSetting marks an error as caused by an invalid setting, so that Run returns flags.ExitUsage.
 func BadSetting(err error) error { return badSetting{err} }
 
+// unlessRunning handles the error of a setting that earlier releases have accepted. It ends a fresh start. A node that restarts in
+// place keeps its arguments and can't return to its last process, so it only warns, as does an isolated kind that it starts.
+func unlessRunning(err error, running bool, log zerolog.Logger) error {
+	if err != nil && running {
+		log.Warn().Err(err).Msg("this setting will be rejected at the next start")
+		return nil
+	}
+	return err
+}
+
 // Run runs a process until a signal or a failure stops it, and returns its exit status.
 func Run(f *flags.Set, p Process) int {
 	level := p.Log.openLog(f, p.Program, p.Node)

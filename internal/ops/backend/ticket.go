@@ -74,7 +74,7 @@ func (s *server) issueTicket(r *http.Request, q NewTicket) (t Ticket, err error)
 // tellRoom closes a room to those without a ticket, before anybody can learn its name from one.
 func (s *server) tellRoom(ctx context.Context, room wire.RoomID) error {
 	tell := func(ctx context.Context, at directory.NodeID, o api.RoomOrder) (Nothing, error) {
-		return Nothing{}, ignoreOldHost(s.Hosts.TicketIssued(ctx, at, o))
+		return Nothing{}, s.Hosts.TicketIssued(ctx, at, o)
 	}
 	find := directory.Request{Room: room, Mode: wire.ModeJoin}
 	_, err := atRoom(ctx, s.Rooms, find, tell, api.RoomOrder{Room: string(room)}, true, new(dispatch.Delivery))

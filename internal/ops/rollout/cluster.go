@@ -17,8 +17,7 @@ type Cluster struct {
 	// RestartGateway, if it is set, takes the place of the gateways' restarts in place.
 	RestartGateway RestartFunc
 
-	noTrials bool     // see planWithoutTrial
-	onTrial  []string // the nodes that await a verdict
+	onTrial []string // the nodes that await a verdict
 }
 
 // A RestartFunc ends a node's process, and starts the installed program.
@@ -32,17 +31,12 @@ func (c *Cluster) prepare(ctx context.Context, r *run) (hosts, gateways []api.No
 }
 
 func (c *Cluster) planNode(ctx context.Context, r *run, name string) (api.RestartState, error) {
-	order := api.RestartOrder{DryRun: true, Undo: r.undo, Trial: !r.undo && !c.noTrials}
-	s, err := r.order(ctx, name, order)
-	if err != nil && order.Trial {
-		return c.planWithoutTrial(ctx, r, name)
-	}
-	return s, err
+	return r.order(ctx, name, api.RestartOrder{DryRun: true, Undo: r.undo, Trial: !r.undo})
 }
 
 func (c *Cluster) upgrade(ctx context.Context, r *run, name string, order api.RestartOrder) (api.RestartState, error) {
 	plan := r.plans[name]
-	order.Rollout, order.Trial = r.id, !c.noTrials && !plan.Irreversible
+	order.Rollout, order.Trial = r.id, !plan.Irreversible
 	// The build of an unfinished rollout is no build to go back to.
 	if last := plan.Change; changes(plan) && last != nil && !last.Undone && last.From != last.To {
 		peers := r.cluster.Hosts

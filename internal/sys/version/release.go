@@ -7,7 +7,7 @@ import "fmt"
 type Release int
 
 // Current is the release of these sources.
-const Current Release = 14
+const Current Release = 15
 
 // ReleaseOf returns the release of a version such as [Limpet], and reports whether it is one.
 func ReleaseOf(version string) (r Release, ok bool) {

@@ -13,4 +13,4 @@ package version
 
 // Limpet is the release number of these sources: the current or next tag, without its "v". It differs from a program's
 // build version, which hosts exchange; see [Program].
-const Limpet = "0.14.0"
+const Limpet = "0.15.0"

@@ -9,7 +9,7 @@ namespace Limpet
     sealed class Identity
     {
         public const int Minor = 6, MinMinor = 5; // of the protocol: the client's own, and the lowest that it accepts
-        const string Agent = "limpet-csharp/0.14.0";
+        const string Agent = "limpet-csharp/0.15.0";
 
         readonly ClientOptions options;
         readonly string[] keys; // one per gateway's address, so that no other cluster gets the guest token

@@ -46,7 +46,7 @@ const _Connector := preload("connector.gd")
 
 const _MINOR := 6 # of the protocol
 const _MIN_MINOR := 5 # that a gateway must speak
-const _AGENT := "limpet-godot/0.14.0"
+const _AGENT := "limpet-godot/0.15.0"
 
 ## Gateways of one cluster, such as wss://play.example. The default is the server of the page in a web export, and
 ## otherwise that of [code]limpet dev[/code].

@@ -10,7 +10,7 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/display"
 )
 
-// Hosts of release 0.13.0 on Redis copy their rooms at an interval. Those copies expire a week after the upgrade.
+// Up to release 0.13.0, hosts on Redis have copied their rooms at an interval. A store may still have those copies, for a week.
 
 // FromSchedule reads the latest scheduled copies that are not newer than at. It finds none unless hosts made them then.
 func FromSchedule(ctx context.Context, d Reader, at time.Time, kind string) (_ Source, found bool, err error) {
