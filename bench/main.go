@@ -18,6 +18,8 @@ import (
 	"io"
 	"os"
 	"slices"
+
+	"github.com/limpet-games/limpet/test/harness/cluster"
 )
 
 // command is a benchmark.
@@ -75,6 +77,7 @@ var commands = []command{
 var errUsage = errors.New("see bench help")
 
 func main() {
+	cluster.SyncEverySecond = true
 	err := run(os.Args[1:], os.Stdout)
 	if err == nil || errors.Is(err, flag.ErrHelp) {
 		return

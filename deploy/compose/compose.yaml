@@ -63,7 +63,7 @@ services:
   redis:
     image: redis:7
     # Redis holds the rooms, so it must be persistent and must not evict keys.
-    command: [redis-server, --appendonly, "yes", --appendfsync, everysec, --maxmemory-policy, noeviction]
+    command: [redis-server, --appendonly, "yes", --appendfsync, always, --maxmemory-policy, noeviction]
     restart: unless-stopped
     volumes: ["redis:/data"]
     healthcheck: { test: [CMD, redis-cli, ping], interval: 2s, timeout: 2s, retries: 15 }

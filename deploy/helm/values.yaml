@@ -14,8 +14,8 @@ secret:
   existing: ""
   clusterKey: "" # openssl rand -hex 32
   opsTokens: "" # one per line: ROLE TOKEN NAME, as in "destroy 2f0c... admin"
-  # Redis must be persistent (appendonly yes) with maxmemory-policy noeviction. Room
-  # hosts do not start if Redis can evict keys.
+  # Redis needs appendonly yes, appendfsync always and maxmemory-policy noeviction.
+  # Room hosts check that when they start.
   redisURL: "" # redis://default:PASSWORD@redis:6379/0
   playersPEM: "" # public key that verifies player tokens; optional with guests, JWKS or tickets
   backupKey: "" # from "mygame backup --new-key", or --print-key of the server that used the bucket

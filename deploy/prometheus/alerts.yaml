@@ -305,7 +305,7 @@ groups:
         for: 60s
         labels: { severity: ticket }
         annotations:
-          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}Redis has neither a replica nor an append-only file: its crash would lose confirmed data"
+          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}Redis does not keep every write: its crash would lose confirmed data"
       - alert: LimpetTasksDoNotWork
         expr: max without (severity) (limpet_problems{problem=~"tasks_fail"}) == 1
         for: 60s

@@ -2,7 +2,6 @@ package redisstore
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 
@@ -21,20 +20,7 @@ type Tenant struct {
 	IfEmpty string
 }
 
-// ErrVolatile means that Redis would lose confirmed writes in a crash. It is returned wrapped.
-var ErrVolatile = errors.New("reports neither a replica nor an append-only file")
-
-// volatileRemedy is for a new store with ErrVolatile. CONFIG SET would overwrite a file that Redis has not loaded.
-const volatileRemedy = "restart it with appendonly yes in its configuration, or give it a replica; " +
-	"if it is durable in another way, or the data may be lost, add assume_durable=true to the URL"
-
-// isVolatile reports whether a server's own INFO says that a crash loses writes. Silence proves nothing: managed services
-// omit these fields, and keep the data in their own ways.
-func (s *Store) isVolatile(info map[string]string) bool {
-	return !s.cfg.AssumeDurable && info["aof_enabled"] == "0" && info["connected_slaves"] == "0"
-}
-
-// checkNewStore returns an error if the store has no data yet, and Redis would not keep any. A store with data is never
+// checkNewStore returns an error if the store has no data yet, and Redis would not keep all. A store with data is never
 // refused: a replica that has just been promoted looks the same, at the very time at which hosts restart.
 func (s *Store) checkNewStore(ctx context.Context) error {
 	ctx, cancel := snapshot.WithDeadline(ctx)
@@ -74,7 +60,7 @@ func (s *Store) checkNotLost(ctx context.Context, t Tenant) error {
 		return err
 	}
 	return fmt.Errorf("%w: it has lost the rooms of this server: if it has an append-only file, restart it with appendonly yes "+
-		"(CONFIG SET would overwrite that), or else restore a backup; %s", ErrUnsuitable, t.IfEmpty)
+		"and appendfsync always (CONFIG SET would overwrite the file), or else restore a backup; %s", ErrUnsuitable, t.IfEmpty)
 }
 
 // Admit is Inspect for a host. It also returns ErrUnsuitable for a lost store and for that of another cluster, and a

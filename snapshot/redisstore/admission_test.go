@@ -145,7 +145,7 @@ func TestNoNewStoreOnAVolatileRedis(t *testing.T) {
 	s := hostStore(t, url)
 	for range 2 {
 		_, err := s.Admit(ctx, who)
-		for _, want := range []string{"appendonly", "replica", "assume_durable=true"} {
+		for _, want := range []string{"appendonly yes", "appendfsync always", "assume_durable=true"} {
 			if !errors.Is(err, ErrVolatile) || !strings.Contains(err.Error(), want) {
 				t.Fatalf("got %v, want a refusal with %q", err, want)
 			}
@@ -178,17 +178,51 @@ func TestNoNewStoreOnAVolatileRedis(t *testing.T) {
 	noError(t, errors.Join(s.Watch(ctx, who), s.Risks().Volatile))
 }
 
-func TestNewStoreOnOtherKindsOfRedis(t *testing.T) {
-	silent, _ := storetest.StartRedis(t, "--user", "default", "on", "nopass", "~*", "&*", "+@all", "-info", "-config", "-wait")
-	replicated, _, _ := startReplicated(t)
-	for _, url := range []string{silent, replicated} {
-		who := tenant("game", "a")
-		s, err := admit(t, url, who)
-		noError(t, errors.Join(err, s.Watch(wait.Context(t), who)))
-		noError(t, trySave(t, s, made(t, s, "k/a", 7), 1, big))
-		if risks := s.Risks(); risks.Volatile != nil || risks.Shared != nil || url == silent && risks.Unreplicated != nil {
-			t.Errorf("%s: %+v", url, risks)
-		}
+func TestNewStoreNeedsARedisThatKeepsEveryWrite(t *testing.T) {
+	const (
+		everysec = "--appendonly yes --appendfsync everysec"
+		managed  = " --user default on nopass ~* &* +@all -config"
+	)
+	for name, tt := range map[string]struct {
+		args    string
+		replica bool
+		flaw    string
+	}{
+		"always":                      {args: "--appendonly yes --appendfsync always"},
+		"everysec":                    {args: everysec, flaw: "appendfsync everysec"},
+		"never":                       {args: "--appendonly yes --appendfsync no", flaw: "appendfsync no"},
+		"always, except in a rewrite": {args: "--appendonly yes --no-appendfsync-on-rewrite yes", flaw: "no-appendfsync-on-rewrite yes"},
+		"everysec with a replica":     {args: everysec, replica: true},
+		"only a replica":              {replica: true, flaw: "no append-only file"},
+		"managed, with a file":        {args: everysec + managed},
+		"managed, with a replica":     {args: managed, replica: true},
+		"managed, with neither":       {args: managed, flaw: "neither"},
+		"silent":                      {args: managed + " -info -wait"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var url string
+			if tt.replica {
+				url, _, _ = startReplicated(t, strings.Fields(tt.args)...)
+			} else {
+				url, _ = storetest.StartRedis(t, strings.Fields(tt.args)...)
+			}
+			who := tenant("game", "a")
+			isRight := func(err error) bool {
+				return tt.flaw == "" && err == nil || tt.flaw != "" && errors.Is(err, ErrVolatile) && strings.Contains(err.Error(), tt.flaw)
+			}
+			if _, err := admit(t, url, who); !isRight(err) {
+				t.Errorf("a new store: %v, want the flaw %q", err, tt.flaw)
+			}
+			_, err := admit(t, url+"?assume_durable=true", who)
+			noError(t, err)
+			s, err := admit(t, url, who) // now the store has data
+			noError(t, errors.Join(err, s.Watch(wait.Context(t), who)))
+			noError(t, trySave(t, s, made(t, s, "k/a", 7), 1, big))
+			if risks := s.Risks(); !isRight(risks.Volatile) || risks.Shared != nil || !tt.replica && risks.Unreplicated != nil {
+				t.Errorf("a store with data: %+v, want the flaw %q", risks, tt.flaw)
+			}
+		})
 	}
 }
 

@@ -167,13 +167,8 @@ func crashWarnings(info map[string]string, wait int, conf func(name string) stri
 	if p := info["maxmemory_policy"]; p != "" && p != "noeviction" {
 		warn("evicts keys (maxmemory-policy %s), which allow_eviction permits: rooms may be lost; fix: %s", p, remedy(conf, "maxmemory-policy", "noeviction"))
 	}
-	if info["aof_enabled"] == "1" {
-		if conf("appendfsync") == "no" {
-			warn("leaves syncing to the kernel (appendfsync no): a power failure loses up to 30 s; fix: CONFIG SET appendfsync everysec")
-		}
-		if info["aof_last_write_status"] == "err" {
-			warn("fails to write its append-only file: check its log and disk")
-		}
+	if info["aof_enabled"] == "1" && info["aof_last_write_status"] == "err" {
+		warn("fails to write its append-only file: check its log and disk")
 	}
 	if have, _ := strconv.Atoi(info["connected_slaves"]); have < wait {
 		warn("has %d replicas and wait_replicas is %d: nothing becomes durable until more connect", have, wait)

@@ -23,7 +23,6 @@ func TestInspect(t *testing.T) {
 	}{
 		{name: "nothing on disk"}, // which is for Admit to judge
 		{name: "append-only", args: []string{"--appendonly", "yes"}},
-		{name: "append-only without sync", args: []string{"--appendonly", "yes", "--appendfsync", "no"}, warned: []string{"appendfsync everysec"}},
 		{name: "evicting", args: []string{"--maxmemory-policy", "allkeys-lru"}, refused: "CONFIG SET maxmemory-policy noeviction"},
 		{name: "evicting what expires", args: []string{"--maxmemory-policy", "volatile-ttl"}, refused: "volatile-ttl"},
 		{name: "evicting, allowed", args: []string{"--maxmemory-policy", "allkeys-lru"}, query: "?allow_eviction=true",

@@ -95,11 +95,11 @@ func awaitReplica(t *testing.T, s *Store, room wire.RoomID) {
 func TestWritesWaitForAWorkingReplica(t *testing.T) {
 	for name, start := range map[string]func(*testing.T) (url string, replica *storetest.Redis){
 		"one server": func(t *testing.T) (string, *storetest.Redis) {
-			url, _, replica := startReplicated(t)
+			url, _, replica := startReplicated(t, "--appendonly", "yes")
 			return url, replica
 		},
 		"Sentinel": func(t *testing.T) (string, *storetest.Redis) {
-			_, primary, replica := startReplicated(t)
+			_, primary, replica := startReplicated(t, "--appendonly", "yes")
 			conf := filepath.Join(t.TempDir(), "sentinel.conf")
 			noError(t, os.WriteFile(conf, []byte("sentinel monitor main 127.0.0.1 "+port(primary.Addr)+" 1\n"), 0o600))
 			return storetest.StartSentinel(t, conf).URL() + "?master_name=main", replica
@@ -153,7 +153,7 @@ func startClusterWithReplica(t *testing.T) (url string, replica *storetest.Redis
 }
 
 func TestWritesGoOnWhereWaitIsForbidden(t *testing.T) {
-	url, _, _ := startReplicated(t, "--rename-command", "WAIT", "")
+	url, _, _ := startReplicated(t, "--appendonly", "yes", "--rename-command", "WAIT", "")
 	who := tenant("game", "a")
 	s, err := admit(t, url, who)
 	noError(t, errors.Join(err, s.Watch(wait.Context(t), who)))

@@ -47,7 +47,7 @@ type Config struct {
 	// WaitReplicas is the number of replicas without which no write succeeds. With 0, a write waits for one replica while
 	// there is one that answers; see [Store.Watch].
 	WaitReplicas int
-	// AssumeDurable accepts a Redis that reports neither a replica nor an append-only file.
+	// AssumeDurable accepts a Redis whose settings show that a crash would lose confirmed writes.
 	AssumeDurable bool
 	// AwaitAdmission makes all calls fail until [Store.Admit] has accepted the Redis.
 	AwaitAdmission bool

@@ -11,8 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/limpet-games/limpet/snapshot"
 )
 
@@ -89,7 +87,7 @@ func (s *Store) renewOwner(ctx context.Context, self Owner) error {
 	return nil
 }
 
-// lookAtPrimaries returns an ErrVolatile for the primaries that have neither a replica nor an append-only file, or nil. With
+// lookAtPrimaries returns an ErrVolatile for the primaries whose crash would lose confirmed writes, or nil. With
 // probe it also starts to probe their replicas.
 func (s *Store) lookAtPrimaries(ctx context.Context, probe bool) (volatile, err error) {
 	nodes, err := s.masters(ctx)
@@ -108,26 +106,16 @@ func (s *Store) lookAtPrimaries(ctx context.Context, probe bool) (volatile, err 
 		})
 	}
 	calls.Wait()
-	var names []string
+	var flaws []string
 	for i, addr := range addrs {
-		if s.isVolatile(infos[i]) {
-			names = append(names, nodeName(addr))
+		if flaw := crashFlaw(infos[i]); flaw != "" && !s.cfg.AssumeDurable {
+			flaws = append(flaws, nodeName(addr)+" "+flaw)
 		}
 	}
-	if len(names) > 0 {
-		volatile = fmt.Errorf("%s %w", strings.Join(names, ", "), ErrVolatile)
+	if len(flaws) > 0 {
+		volatile = fmt.Errorf("%s, so %w", strings.Join(flaws, ", and "), ErrVolatile)
 	}
 	return volatile, cmp.Or(errs...)
-}
-
-// durabilityInfo returns the fields of INFO about persistence and replication, as far as the server tells them.
-func durabilityInfo(ctx context.Context, node redis.UniversalClient) (map[string]string, error) {
-	p := node.Pipeline()
-	persistence, replication := p.Info(ctx, "persistence"), p.Info(ctx, "replication")
-	if _, err := p.Exec(ctx); err != nil && !forbidden(err) && !unexplained(err) {
-		return nil, err
-	}
-	return parseInfo(persistence.Val() + "\n" + replication.Val()), nil
 }
 
 func nodeName(addr string) string { return strings.TrimSpace("redis " + addr) }

@@ -19,7 +19,7 @@ import (
 const startTimeout = 20 * time.Second
 
 // Redis is a real redis-server on a loopback port, which stays the same across restarts. Its data is in memory only,
-// unless its arguments enable persistence.
+// unless its arguments enable persistence. An append-only file is synced before each reply, as a new store requires.
 type Redis struct {
 	Addr string // HOST:PORT
 
@@ -47,7 +47,7 @@ func StartRedis(t testing.TB, args ...string) (url string, r *Redis) {
 // LaunchRedis is like StartRedis for use outside a test, for example in TestMain. The caller must stop the server with
 // Kill and remove the directory.
 func LaunchRedis(dir string, args ...string) (*Redis, error) {
-	return launch(dir, append([]string{"--save", "", "--appendonly", "no"}, args...))
+	return launch(dir, append([]string{"--save", "", "--appendonly", "no", "--appendfsync", "always"}, args...))
 }
 
 // StartSentinel starts a Sentinel with a configuration file, which the Sentinel rewrites.

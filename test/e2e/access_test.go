@@ -13,12 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -64,21 +61,6 @@ func ticketFor(t *testing.T, b *backend, room, user string) string {
 		t.Fatalf("ticket: %s", answer)
 	}
 	return a.Ticket
-}
-
-// awaitWritten waits until all that Redis has acknowledged is in its file. While a slow disk syncs, it keeps new writes
-// in memory for up to two seconds, and a kill loses them.
-func awaitWritten(ctx context.Context, t *testing.T, c *cluster.Cluster) {
-	t.Helper()
-	o, err := redis.ParseURL(c.RedisURL())
-	if err != nil {
-		t.Fatal(err)
-	}
-	store := redis.NewClient(o)
-	defer store.Close()
-	wait.Until(t, "Redis has written its file", func() bool {
-		return strings.Contains(store.Info(ctx, "persistence").Val(), "aof_buffer_length:0\r\n")
-	})
 }
 
 // TestOrdersOutlastEveryProcess bans a user and closes the game for maintenance, kills all processes, the store's too,
@@ -139,7 +121,6 @@ func TestOrdersOutlastEveryProcess(t *testing.T) {
 		t.Errorf("maintenance: %+v, %v", a, err)
 	}
 
-	awaitWritten(ctx, t, c)
 	for _, p := range append(append([]*cluster.Process{c.Redis}, c.Hosts...), c.Gateways...) {
 		p.Signal(syscall.SIGKILL)
 	}

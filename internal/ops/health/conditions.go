@@ -165,9 +165,9 @@ var (
 		Title: "Another cluster uses the same store: each changes the other's rooms", Runbook: "LimpetSecondServer",
 		Do: "Stop the cluster to which the data does not belong, and add another prefix=NAME to its --redis URL."})
 	StoreVolatile = condition(byHosts, api.Critical, "store_volatile", Condition{
-		Title: "Redis has neither a replica nor an append-only file: its crash would lose confirmed data", Runbook: "LimpetStoreVolatile",
-		Do: "Give it a replica, or add appendonly yes to its configuration: then restart it if it is empty, and otherwise run " +
-			"redis-cli config set appendonly yes. If it is durable in another way, add assume_durable=true to the hosts' --redis URL."})
+		Title: "Redis does not keep every write: its crash would lose confirmed data", Runbook: "LimpetStoreVolatile",
+		Do: "Put appendonly yes and appendfsync always into its configuration. Then restart it if it is empty, and otherwise set both with " +
+			"redis-cli config set. If it is durable in another way, add assume_durable=true to the hosts' --redis URL."})
 	StoreLostData = condition(byHosts, api.Critical, "store_lost_data", Condition{
 		Title: "The store lost data: live rooms are saved again, others may have rolled back", Runbook: "LimpetStoreLostData",
 		Counts: "times", causes: []*Condition{StoreAwaitsRestore},

@@ -190,7 +190,7 @@ func (s *site) addr(name string) string {
 
 func (s *site) redis(password string) shipped.Process {
 	return shipped.Process{Name: "redis", Addr: s.addr("redis"), Argv: []string{"redis-server",
-		"--requirepass", password, "--appendonly", "yes", "--maxmemory-policy", "noeviction"}}
+		"--requirepass", password, "--appendonly", "yes", "--appendfsync", "always", "--maxmemory-policy", "noeviction"}}
 }
 
 // play starts all processes and has players of each gateway meet in a room, also when a host has ended.

@@ -31,7 +31,7 @@ func TestMessagesSurviveSentinelFailover(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
-	_, primary := storetest.StartRedis(t, "--repl-diskless-sync-delay", "0")
+	_, primary := storetest.StartRedis(t, "--appendonly", "yes", "--repl-diskless-sync-delay", "0")
 	host, port, _ := net.SplitHostPort(primary.Addr)
 	servers := map[string]*storetest.Redis{}
 	for range 2 {

@@ -26,7 +26,7 @@ import (
 func TestSentinelFailover(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
-	_, primary := storetest.StartRedis(t, "--repl-diskless-sync-delay", "0")
+	_, primary := storetest.StartRedis(t, "--appendonly", "yes", "--repl-diskless-sync-delay", "0")
 	host, port, _ := net.SplitHostPort(primary.Addr)
 	_, replica := storetest.StartRedis(t, "--replicaof", host+" "+port)
 	former := dial(t, primary.Addr)

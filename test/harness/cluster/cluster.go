@@ -206,7 +206,7 @@ func (c *Cluster) host(i int) *Process {
 	if c.cfg.Data != "" {
 		args = append(args, "--data", c.cfg.Data)
 	} else {
-		args = append(args, "--redis", cmp.Or(c.cfg.RedisURL, redisURL(c.addr(c.storeOf(i)))))
+		args = append(args, "--redis", StoreURL(cmp.Or(c.cfg.RedisURL, redisURL(c.addr(c.storeOf(i))))))
 	}
 	return c.process(name, NodeHost+i, slices.Concat([]string{c.cfg.Roomd}, args, c.cfg.Host))
 }

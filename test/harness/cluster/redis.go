@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"syscall"
 )
 
@@ -22,10 +23,29 @@ func LaunchRedis(ctx context.Context, dir, ip string, prefix ...string) (*Proces
 	return p, nil
 }
 
+// SyncEverySecond gives each Redis appendfsync everysec in place of always, and has hosts accept that. It is for benchmarks, whose
+// figures should not be those of the disk. Set it before anything is launched.
+var SyncEverySecond bool
+
+// StoreURL returns the URL with which Limpet uses a Redis of this package.
+func StoreURL(url string) string {
+	switch {
+	case !SyncEverySecond:
+		return url
+	case strings.Contains(url, "?"):
+		return url + "&assume_durable=true"
+	}
+	return url + "?assume_durable=true"
+}
+
 func redisArgv(dir string, ips ...string) []string {
+	sync := "always"
+	if SyncEverySecond {
+		sync = "everysec"
+	}
 	return slices.Concat([]string{"redis-server", "--bind"}, ips, []string{
 		"--port", fmt.Sprint(portRedis), "--protected-mode", "no", "--dir", dir,
-		"--appendonly", "yes", "--appendfsync", "everysec", "--maxmemory-policy", "noeviction", "--save", "",
+		"--appendonly", "yes", "--appendfsync", sync, "--maxmemory-policy", "noeviction", "--save", "",
 	})
 }
 

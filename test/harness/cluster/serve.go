@@ -57,7 +57,7 @@ func (s *Server) start(ctx context.Context, cfg ServeConfig) error {
 		if err := s.StartRedis(ctx, cfg.Dir, cfg.Prefix...); err != nil {
 			return err
 		}
-		argv = append(argv, "--redis", s.RedisURL)
+		argv = append(argv, "--redis", StoreURL(s.RedisURL))
 	}
 	serve, err := Launch(Command{
 		Name: "serve", Dir: cfg.Dir, Argv: slices.Concat(cfg.Prefix, argv, cfg.Flags), Ops: ops, Output: cfg.Output,
