@@ -14,6 +14,7 @@ import (
 	sqlite3 "modernc.org/sqlite/lib"
 
 	"github.com/limpet-games/limpet/internal/storedump"
+	"github.com/limpet-games/limpet/internal/sys/atomicfile"
 	"github.com/limpet-games/limpet/internal/sys/logfile"
 )
 
@@ -46,7 +47,9 @@ func backup(ctx context.Context, dir, file string) error {
 	if err := linkNew(temp, file); err != nil {
 		return err
 	}
-	syncDir(filepath.Dir(file))
+	if err := atomicfile.SyncDir(filepath.Dir(file)); err != nil {
+		return err
+	}
 	return found.err()
 }
 
@@ -98,8 +101,7 @@ func install(ctx context.Context, temp, path string) (kept string, err error) {
 	if err := os.Rename(temp, path); err != nil {
 		return "", err
 	}
-	syncDir(dir)
-	return kept, nil
+	return kept, atomicfile.SyncDir(dir)
 }
 
 // keep gives a database a second name, which it returns, or "" if there is no database. It moves the logs there, and
@@ -245,11 +247,4 @@ func detachAfter(ctx context.Context, path string, apply func(*conn) error) erro
 		return inOrder(tx, statement{"UPDATE mark SET value = ?", []any{rand.Text()}},
 			statement{"UPDATE lease SET expires = 0 WHERE expires - seen <= ?", []any{storedump.MaxProcessLease.Milliseconds()}})
 	})
-}
-
-// syncDir makes a directory's entries durable, where the system supports that.
-func syncDir(dir string) {
-	if d, err := os.Open(dir); err == nil {
-		_, _ = d.Sync(), d.Close()
-	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
+	"github.com/limpet-games/limpet/internal/sys/atomicfile"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore/internal/prepared"
 )
 
@@ -49,8 +50,10 @@ func rebuild(ctx context.Context, dir string, n int, read func(int, func(io.Read
 	if err := file.Sync(); err != nil {
 		return err
 	}
-	defer syncDir(dir)
-	return linkNew(file.Name(), filepath.Join(dir, FileName))
+	if err := linkNew(file.Name(), filepath.Join(dir, FileName)); err != nil {
+		return err
+	}
+	return atomicfile.SyncDir(dir)
 }
 
 // rebuilder reads layers from the newest to the oldest, so that it inserts each row once.

@@ -25,16 +25,14 @@ func (d Dir) Put(ctx context.Context, name string, data []byte) error {
 		return err
 	}
 	folder := filepath.Dir(d.path(name))
-	if err := os.Mkdir(folder, 0o700); err == nil {
-		atomicfile.SyncDir(string(d))
-	} else if !errors.Is(err, fs.ErrExist) {
+	err := os.Mkdir(folder, 0o700)
+	if err == nil {
+		err = atomicfile.SyncDir(string(d))
+	}
+	if err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	if err := atomicfile.Copy(d.path(name), atomicfile.Options{}, bytes.NewReader(data)); err != nil {
-		return err
-	}
-	atomicfile.SyncDir(folder)
-	return nil
+	return atomicfile.Copy(d.path(name), atomicfile.Options{}, bytes.NewReader(data))
 }
 
 // Get implements [Bucket].

@@ -18,7 +18,6 @@ import (
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/supervisor"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
-	"github.com/limpet-games/limpet/internal/sys/atomicfile"
 )
 
 // Destination is where backups go: an absolute path, or the URL of a bucket with its credentials. "" is nowhere.
@@ -74,7 +73,6 @@ func (d Destination) Prepare(dir datadir.Dir) error {
 	if err := os.MkdirAll(dir.Path(datadir.Remote), 0o700); err != nil {
 		return err
 	}
-	defer atomicfile.SyncDir(dir.Path(datadir.Secrets))
 	if !dir.Has(datadir.BackupKey) {
 		key, err := remote.NewKey()
 		if err != nil {

@@ -11,7 +11,6 @@ import (
 	"github.com/limpet-games/limpet/internal/backup/remote"
 	"github.com/limpet-games/limpet/internal/supervisor"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
-	"github.com/limpet-games/limpet/internal/sys/atomicfile"
 )
 
 // A directory of backups may have its key in it, so that it is all that a restore needs. That holds for the default directory,
@@ -45,7 +44,6 @@ func (d Destination) ensureOwnKey(key remote.Key) error {
 	if err := os.MkdirAll(string(d), 0o700); err != nil {
 		return err
 	}
-	defer atomicfile.SyncDir(string(d))
 	return supervisor.WriteFile(d.OwnKey(), []byte(key.Text()+"\n"))
 }
 

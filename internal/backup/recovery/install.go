@@ -33,7 +33,9 @@ func (p *Plan) install() (replaced string, err error) {
 	if err := os.Rename(string(p.staging), p.req.Dir.Path(datadir.Unpacked)); err != nil {
 		return "", err
 	}
-	atomicfile.SyncDir(string(p.req.Dir))
+	if err := atomicfile.SyncDir(string(p.req.Dir)); err != nil {
+		return "", err
+	}
 	return moveIn(p.req.Dir)
 }
 
@@ -62,6 +64,5 @@ func moveIn(dir datadir.Dir) (replaced string, err error) {
 	if os.Remove(replaced) == nil {
 		replaced = ""
 	}
-	defer atomicfile.SyncDir(string(dir))
-	return replaced, errors.Join(os.RemoveAll(dir.Path(datadir.RestoreFailed)), os.Remove(string(from)))
+	return replaced, errors.Join(os.RemoveAll(dir.Path(datadir.RestoreFailed)), os.Remove(string(from)), atomicfile.SyncDir(string(dir)))
 }

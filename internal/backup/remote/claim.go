@@ -74,11 +74,7 @@ func (c claim) write(dir string) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := atomicfile.Copy(filepath.Join(dir, ClaimFile), atomicfile.Options{}, bytes.NewReader(raw)); err != nil {
-		return err
-	}
-	atomicfile.SyncDir(dir)
-	return nil
+	return atomicfile.Copy(filepath.Join(dir, ClaimFile), atomicfile.Options{}, bytes.NewReader(raw))
 }
 
 // successor returns the position of the backup after head, which is zero in an empty bucket, if this server may write it.

@@ -23,7 +23,7 @@ type Options struct {
 }
 
 // Replace creates or replaces the file at path with what fill writes. If path is a symbolic link, it replaces the link.
-// After an error the file is unchanged. The directory is not synced, so a power cut may bring back the old contents.
+// The new contents are durable when it returns nil. After an error the file is unchanged, unless only the sync of its directory has failed.
 func Replace(path string, o Options, fill func(*os.File) error) error {
 	f, err := o.create(path)
 	if err != nil {
@@ -42,8 +42,14 @@ func Replace(path string, o Options, fill func(*os.File) error) error {
 	if err != nil {
 		return errors.Join(err, os.Remove(f.Name()))
 	}
-	return nil
+	if o.NoSync {
+		return nil
+	}
+	return syncDir(filepath.Dir(path))
 }
+
+// syncDir is a variable for tests.
+var syncDir = SyncDir
 
 // Copy is like Replace, with the contents of r.
 func Copy(path string, o Options, r io.Reader) error {

@@ -62,3 +62,16 @@ func TestSharedWritersMayOverlap(t *testing.T) {
 	}))
 	wantOnly(t, path, "last", 0o600)
 }
+
+func TestDirectoryIsSyncedAfterTheRename(t *testing.T) {
+	path, errDisk := filepath.Join(t.TempDir(), "file"), errors.New("the disk has failed")
+	t.Cleanup(func() { syncDir = SyncDir })
+	syncDir = func(dir string) error {
+		wantOnly(t, filepath.Join(dir, "file"), "new", 0o600)
+		return errDisk
+	}
+	must(t, Copy(path, Options{NoSync: true}, strings.NewReader("old")))
+	if err := Copy(path, Options{}, strings.NewReader("new")); !errors.Is(err, errDisk) {
+		t.Errorf("got %v, want the error of the sync", err)
+	}
+}

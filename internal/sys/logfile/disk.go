@@ -1,12 +1,11 @@
 package logfile
 
 import (
-	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
-	"syscall"
+
+	"github.com/limpet-games/limpet/internal/sys/atomicfile"
 )
 
 // A Disk holds the files of logs.
@@ -61,27 +60,12 @@ func (f file) Unit() int64 { return f.unit }
 
 func (f file) Write(p []byte, offset int64) error {
 	if offset == 0 {
-		if err := syncDir(filepath.Dir(f.Name())); err != nil {
+		if err := atomicfile.SyncDir(filepath.Dir(f.Name())); err != nil {
 			return err
 		}
 	}
 	_, err := f.WriteAt(p, offset)
 	return err
-}
-
-// syncDir makes a directory's entries durable, unless the system has no means for that.
-func syncDir(path string) error {
-	if runtime.GOOS == "windows" {
-		return nil
-	}
-	dir, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	if err = dir.Sync(); errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported) {
-		err = nil
-	}
-	return errors.Join(err, dir.Close())
 }
 
 // openForReading bypasses the page cache if the writer does, because open(2) warns against mixing both ways.
