@@ -32,6 +32,14 @@ type ownLog struct {
 	// Of the current file.
 	began          time.Time
 	bytes, records int
+
+	flushing *unflushed // nil unless there is an earlier file
+}
+
+// unflushed describes the file before the current one, until a flush has removed it.
+type unflushed struct {
+	bytes, records int
+	next           *logBatch // the first of the current file
 }
 
 // logBatch is the records of one write to the disk.
@@ -167,16 +175,20 @@ func (l *ownLog) progress() (durable uint64, live bool) {
 	return l.durable, l.drafts != nil
 }
 
-// isFull reports whether the current file has reached a limit for its size.
+// isFull reports whether the log has reached a limit for its size, so that a flush is urgent.
 func (l *ownLog) isFull() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.drafts != nil && (l.bytes >= flushBytes || l.records >= flushRecords)
+	return l.drafts != nil && (l.bytes >= flushBytes || l.records >= flushRecords || l.isOverfullLocked())
 }
 
-// isOverfullLocked reports whether flushes cannot keep up. Writes then go to the rows, and wait their turn.
+// isOverfullLocked reports whether flushes fail or cannot keep up. Writes then go to the rows, and wait or fail as the database does.
 func (l *ownLog) isOverfullLocked() bool {
-	return l.bytes >= 2*flushBytes || l.records >= 2*flushRecords
+	bytes, records := l.bytes, l.records
+	if f := l.flushing; f != nil {
+		bytes, records = bytes+f.bytes, records+f.records
+	}
+	return bytes >= maxLogBytes || records >= maxLogRecords
 }
 
 // admit adds the draft of a room's rows, and gives it a key. It reports false if the log has no place for it.
@@ -227,6 +239,7 @@ func (l *ownLog) takeChanges(room wire.RoomID) *draft {
 }
 
 // rotate begins a file, and returns its first batch, the age of the previous one, and the sizes of the rooms that may need it.
+// After a flush that has failed it returns the same batch, so a log has at most two files.
 func (l *ownLog) rotate() (first *logBatch, age time.Duration, sizes map[wire.RoomID]int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -237,7 +250,18 @@ func (l *ownLog) rotate() (first *logBatch, age time.Duration, sizes map[wire.Ro
 	for room, d := range l.drafts {
 		sizes[room] = len(d.data) + len(d.previous)
 	}
+	if l.flushing != nil {
+		return l.flushing.next, 0, sizes
+	}
 	first, age = l.pendingLocked(), time.Since(l.began)
+	l.flushing = &unflushed{l.bytes, l.records, first}
 	first.rotates, l.began, l.bytes, l.records = true, time.Now(), 0, 0
 	return first, age, sizes
+}
+
+// flushed notes that the file before the current one is gone.
+func (l *ownLog) flushed() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.flushing = nil
 }

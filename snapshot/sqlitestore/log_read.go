@@ -117,11 +117,9 @@ func despiteFlushes(read func(missedFiles) error) error {
 	}
 }
 
-// cacheLogsFor is how long a logCache keeps what is not used. It thus holds little more than the files that exist.
-const cacheLogsFor = 3 * time.Second
-
-// logCache reads logs for a store, and keeps their records, because a takeover or a search needs them for many calls. It is safe
-// for concurrent use.
+// logCache reads logs for a store, and keeps their records for as long as a room needs them, because a takeover or a search uses them
+// in many calls. It has no clock, so a slow disk reads nothing twice, even if the call that began the read has given up. It holds
+// little more than the files that exist, and is safe for concurrent use.
 type logCache struct {
 	prefix string
 
@@ -131,7 +129,6 @@ type logCache struct {
 
 type cachedLog struct {
 	*logRecords
-	used   time.Time
 	sealed bool // before it was last read
 }
 
@@ -149,16 +146,16 @@ func (c *logCache) replaySealed(tx *conn, drafts map[int64]*draft, found *damage
 func (c *logCache) replayAll(tx *conn, drafts map[int64]*draft, found *damageLog, missed missedFiles, sealed bool) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.expireLocked()
 	files := logfile.NewReader(c.prefix)
 	defer files.Close()
 	return replayLogs(tx, drafts, found, func(row logRow) (*logRecords, error) {
 		log := c.spans[row.logSpan]
 		if log == nil {
+			c.pruneLocked(tx)
 			log = &cachedLog{logRecords: newLogRecords(row.logSpan)}
 			c.spans[row.logSpan] = log
 		}
-		if log.used = time.Now(); log.sealed {
+		if log.sealed {
 			return log.logRecords, nil
 		}
 		if err := files.Open(); err != nil {
@@ -186,16 +183,22 @@ func (c *logCache) isSealed(log int64) bool {
 	return false
 }
 
-// expire frees what has not been used for a while. It does not wait for a read.
-func (c *logCache) expire() {
+// prune frees the spans that no room needs. It does not wait for a read.
+func (c *logCache) prune(tx *conn) {
 	if c.mu.TryLock() {
 		defer c.mu.Unlock()
-		c.expireLocked()
+		c.pruneLocked(tx)
 	}
 }
 
-func (c *logCache) expireLocked() {
-	maps.DeleteFunc(c.spans, func(_ logSpan, log *cachedLog) bool { return time.Since(log.used) > cacheLogsFor })
+func (c *logCache) pruneLocked(tx *conn) {
+	maps.DeleteFunc(c.spans, func(s logSpan, _ *cachedLog) bool {
+		lowest, highest := keysOf(s.id)
+		var needed bool
+		err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM _logged WHERE key BETWEEN ? AND ?)
+			AND NOT EXISTS (SELECT 1 FROM _log WHERE id = ? AND first > ?)`, lowest, highest, s.id, int64(s.first)).Scan(&needed)
+		return err != nil || !needed // whoever needs the span meets that error too
+	})
 }
 
 // logCut reads all logs as they were at one instant, at which the database was as a transaction sees it. A backup thus has a

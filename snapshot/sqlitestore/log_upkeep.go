@@ -20,6 +20,9 @@ const (
 	flushAfter   = time.Minute
 	flushRecords = 128 << 10
 	flushBytes   = 32 << 20
+	// A log takes no further writes at either of these limits for all its files, until a flush has succeeded.
+	maxLogRecords = 3 * flushRecords
+	maxLogBytes   = 3 * flushBytes
 	// batchOverhead is about what a batch takes in the file beside the data of its records.
 	batchOverhead = 384
 	// A transaction of a flush ends at either limit.
@@ -97,7 +100,7 @@ func (s *Store) closeLog() (err error) {
 	return err
 }
 
-// flush begins a new file of this process's log, and writes the drafts to the rows, so that no room needs the earlier files.
+// flush begins a new file of this process's log, and writes the drafts to the rows, so that it can remove the earlier file.
 // It releases the rooms that have been idle since the last flush.
 func (s *Store) flush(ctx context.Context) error {
 	h := s.hostLog
@@ -122,7 +125,7 @@ func (s *Store) flush(ctx context.Context) error {
 			return err
 		}
 	}
-	return s.change(ctx, func(tx *conn) error {
+	err := s.change(ctx, func(tx *conn) error {
 		if h.use() != l {
 			return nil
 		}
@@ -132,6 +135,13 @@ func (s *Store) flush(ctx context.Context) error {
 		}
 		return h.dropIfEmpty(tx, l.id)
 	})
+	if err == nil {
+		err = s.sweep(ctx)
+	}
+	if err == nil {
+		l.flushed()
+	}
+	return err
 }
 
 // flushSteps divides rooms into transactions, by their names, because neighbors share pages.

@@ -290,9 +290,11 @@ func (s *Store) change(ctx context.Context, f func(tx *conn) error) error {
 // changeLease is like change, for a lease of the given length. A host stops if its lease ends, so that waits neither behind
 // other changes nor for the disk. A power cut ends it anyway, unlike a long lease, which records a fact.
 func (s *Store) changeLease(ctx context.Context, ttl time.Duration, f func(tx *conn) error) error {
-	err := s.commit(ctx, &change{urgent: true, volatile: ttl <= storedump.MaxProcessLease, apply: f})
+	err := s.commit(ctx, &change{urgent: true, volatile: ttl <= storedump.MaxProcessLease, apply: func(tx *conn) error {
+		s.logs.prune(tx)
+		return f(tx)
+	}})
 	if err == nil {
-		s.logs.expire()
 		s.tendIfDue(false)
 	}
 	return err

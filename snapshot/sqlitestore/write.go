@@ -53,8 +53,11 @@ func (s *Store) store(ctx context.Context, what string, writes []write) ([]error
 	if l := s.ownLog(); l != nil {
 		var b *logBatch
 		var taken []int
-		if b, taken, rest = l.add(writes, rest, verdicts); b != nil {
-			s.tendIfDue(l.isFull())
+		b, taken, rest = l.add(writes, rest, verdicts)
+		if isFull := l.isFull(); b != nil || isFull {
+			s.tendIfDue(isFull)
+		}
+		if b != nil {
 			if err := b.await(ctx); errors.Is(err, errLogEnded) {
 				rest = slices.Sorted(slices.Values(append(rest, taken...)))
 			} else if err != nil {
