@@ -36,7 +36,7 @@ func (s *settings) checkStore(dir datadir.Dir) error {
 			return err
 		}
 	}
-	if getsNewSecret := !dir.Has(datadir.ClusterKey) && !hasGivenClusterKey(dir); startsAloneOnRedis && !ran && getsNewSecret && !s.trial {
+	if getsNewSecret := !dir.Has(datadir.ClusterKey) && !hasGivenClusterKey(dir); startsAloneOnRedis && !ran && getsNewSecret {
 		if err := s.checkRedisIsUnowned(); err != nil {
 			return err
 		}
@@ -64,7 +64,7 @@ func (s *settings) checkStore(dir datadir.Dir) error {
 	return s.checkCopy(dir, ran)
 }
 
-// checkRedisIsUnowned keeps a new server out of the store of a stopped one, which usually has the same cluster name.
+// checkRedisIsUnowned refuses the store of another server before a new one has changed anything.
 func (s *settings) checkRedisIsUnowned() error {
 	err := s.withRedis(func(ctx context.Context, store *redisstore.Store) error { return store.CheckUnowned(ctx) })
 	if errors.Is(err, redisstore.ErrUnsuitable) {

@@ -87,7 +87,7 @@ func TestNewServerKeepsOutOfAStoppedOnesStore(t *testing.T) {
 	}
 	must(t, parsed(t, "--redis", url+"?prefix=staging").checkStore(dir))
 
-	t.Setenv(flags.ClusterKeyVariable, strings.Repeat("ab", 32)) // it may replace the owner's
+	t.Setenv(flags.ClusterKeyVariable, strings.Repeat("ab", 32)) // it may be the owner's
 	must(t, s.checkStore(dir))
 	t.Setenv(flags.ClusterKeyVariable, "")
 	redis.Kill()

@@ -158,9 +158,8 @@ func (s *storeFlags) openPlain(p *daemon.Wiring) (snapshot.Store, error) {
 		s.local = store
 		return store, nil
 	}
-	// A host that restarts in place has been running on this store, and must start even if that is down.
 	store, err := s.openRedis(certs.Watch{Log: p.Log, Metrics: p.Metrics, What: "redis"}, redisstore.Config{
-		AllowEviction: s.allowEviction || underDev(), AssumeDurable: underDev(), AwaitAdmission: p.Inherited == nil,
+		AllowEviction: s.allowEviction || underDev(), AssumeDurable: underDev(), AwaitAdmission: !wasAdmitted(p.Inherited),
 	})
 	if err != nil {
 		return nil, daemon.BadSetting(err)

@@ -42,7 +42,16 @@ func (i *inspection) ready() error {
 func (i *inspection) joins(c *daemon.Cluster) {
 	if i != nil {
 		i.cluster = c
+		c.Keep(keptWaiting, new(bool), func() any { return !i.store.IsAdmitted() })
 	}
+}
+
+// keptWaiting names the value by which a host tells its successor that the store has not admitted it yet.
+const keptWaiting = "wait for the store"
+
+// wasAdmitted reports whether a host restarts in place after it has run on its store. It must then start even if that is down.
+func wasAdmitted(from *daemon.Inheritance) bool {
+	return from != nil && string(from.Kept[keptWaiting]) != "true"
 }
 
 func (i *inspection) owner() redisstore.Owner {

@@ -81,6 +81,9 @@ func (s *Store) Admit(ctx context.Context, t Tenant) (warnings []string, err err
 	return append(warnings, more...), nil
 }
 
+// IsAdmitted reports whether calls pass, as they do without [Config.AwaitAdmission].
+func (s *Store) IsAdmitted() bool { return s.admission.isGranted() }
+
 func (s *Store) checkTenant(ctx context.Context, t Tenant) (err error) {
 	if s.admission.isGranted() {
 		return s.findReplicas(ctx)

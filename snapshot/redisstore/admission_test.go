@@ -5,7 +5,9 @@ package redisstore
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -62,8 +64,9 @@ func TestStoreBelongsToOneCluster(t *testing.T) {
 		"staging, while the game is down": {tenant("staging", "b"), false, false},
 		"staging with the same name":      {tenant("game", "b"), true, false},
 		"staging with the same secret":    {tenant("staging", "a"), true, false},
-		"a replaced secret":               {tenant("game", "b"), false, true},
-		"a new name":                      {tenant("grown", "a"), false, true},
+		"the same name, while it is down": {tenant("game", "b"), false, false},
+		"its secret, while it is down":    {tenant("staging", "a"), false, false},
+		"no secret, while it is down":     {tenant("game"), false, false},
 		"a development host":              {Tenant{Owner: tenant("dev", "b").Owner, Visitor: true}, false, false},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -91,6 +94,43 @@ func TestStoreBelongsToOneCluster(t *testing.T) {
 			noError(t, err)
 		})
 	}
+}
+
+func TestOperatorHandsAStoreOver(t *testing.T) {
+	url := shared.URL() + "?assume_durable=true"
+	old, next := tenant("game", "a"), tenant("grown", "b")
+	first, err := admit(t, url, old)
+	noError(t, err)
+	_, err = admit(t, url, next)
+	advice := regexp.MustCompile(`take_over=\w+`).FindString(fmt.Sprint(err))
+	if advice == "" {
+		t.Fatalf("the refusal names no way: %v", err)
+	}
+	refused := func(who, url string, host Tenant) {
+		t.Helper()
+		if _, err := admit(t, url, host); !errors.Is(err, ErrUnsuitable) {
+			t.Errorf("%s: %v", who, err)
+		}
+	}
+	running, stop := context.WithCancel(t.Context())
+	var renewals sync.WaitGroup
+	renewals.Go(func() {
+		for retry.Sleep(running, 20*time.Millisecond) {
+			_ = first.Watch(t.Context(), old) // the test sees what follows from a failure
+		}
+	})
+	refused("while the owner runs", url+"&"+advice, next)
+	stop()
+	renewals.Wait()
+
+	refused("with another ID", url+"&take_over=00000000", next)
+	noError(t, dialed(t, url+"&"+advice).CheckUnowned(wait.Context(t)))
+	for _, url := range []string{url + "&" + advice, url} {
+		_, err = admit(t, url, next)
+		noError(t, err)
+	}
+	refused("the previous owner", url, old)
+	refused("staging, with a copy of the URL", url+"&"+advice, tenant("grown", "c"))
 }
 
 func TestStoreWithoutOwnerGoesToTheFirstCluster(t *testing.T) {

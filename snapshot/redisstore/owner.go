@@ -3,7 +3,9 @@ package redisstore
 import (
 	"context"
 	"crypto/rand"
+	"crypto/sha256"
 	_ "embed"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,8 +18,8 @@ import (
 	"github.com/limpet-games/limpet/snapshot"
 )
 
-// A store belongs to one cluster, which it knows by its name and its secrets. A host that differs in either is refused while
-// the owner's hosts run. Once they have stopped, one of the two may change, but not both.
+// A store belongs to one cluster, which it knows by its name and its secrets. A host that differs in either is refused, unless the
+// operator has named that owner in [Config.TakeOver], and the owner's hosts have stopped.
 //
 // No backup by Limpet includes the record, so a store that was imported belongs to the first cluster that uses it. So
 // does a store of a release that kept no record.
@@ -37,9 +39,10 @@ func (o Owner) sharesSecret(other Owner) bool {
 
 func (o Owner) is(other Owner) bool { return o.Name == other.Name && o.sharesSecret(other) }
 
-// mayBecome reports whether other may be this cluster after a change of its name or of its secret.
-func (o Owner) mayBecome(other Owner) bool {
-	return o.Name == other.Name || len(o.Secrets) > 0 && o.sharesSecret(other)
+// id names the cluster for [Config.TakeOver]. Once a store has another owner, that setting is therefore spent.
+func (o Owner) id() string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q", o.Name, slices.Sorted(slices.Values(o.Secrets))))
+	return hex.EncodeToString(sum[:4])
 }
 
 // ownerRecord is a stored format.
@@ -100,7 +103,7 @@ func (s *Store) checkOwner(ctx context.Context, self Owner) (record string, err 
 	if !found {
 		return record, nil
 	}
-	if !other.mayBecome(self) {
+	if other.id() != s.cfg.TakeOver {
 		return "", s.errStranger(other, self)
 	}
 	for began := time.Now(); time.Since(began) < ownerSilence; {
@@ -115,26 +118,26 @@ func (s *Store) checkOwner(ctx context.Context, self Owner) (record string, err 
 			continue
 		}
 		if other, found := otherOwner(now, self); found {
-			return "", fmt.Errorf("%w; to change a cluster's name or replace its secret, first stop all its hosts", s.errOtherCluster(other, self))
+			return "", fmt.Errorf("%w; take_over works only once all its hosts have stopped", s.errOtherCluster(other, self))
 		}
 		return now, nil // another host of this cluster has taken the store over
 	}
 	return record, nil
 }
 
-// CheckUnowned returns an ErrUnsuitable if the store belongs to a cluster. It is for one that is about to get its first
-// secret, which its hosts could not tell from a replaced one.
+// CheckUnowned returns an ErrUnsuitable if the store belongs to a cluster, other than that of [Config.TakeOver]. It is for a server that
+// has no secret yet, and tells it before it changes anything.
 func (s *Store) CheckUnowned(ctx context.Context) error {
 	record, err := s.readOwner(ctx)
-	if other, found := otherOwner(record, Owner{}); found {
+	if other, found := otherOwner(record, Owner{}); found && other.id() != s.cfg.TakeOver {
 		return s.errStranger(other, Owner{})
 	}
 	return err
 }
 
 func (s *Store) errStranger(other, self Owner) error {
-	return fmt.Errorf("%w; if the data is meant for this cluster, stop the other one and delete the key %s",
-		s.errOtherCluster(other, self), s.ownerKey())
+	return fmt.Errorf("%w; only if this cluster replaces that one, stop its hosts and add take_over=%s to the URL",
+		s.errOtherCluster(other, self), other.id())
 }
 
 func (s *Store) errOtherCluster(other, self Owner) error {

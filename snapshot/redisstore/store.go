@@ -3,6 +3,7 @@
 package redisstore
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -49,6 +50,8 @@ type Config struct {
 	WaitReplicas int
 	// AssumeDurable accepts a Redis whose settings show that a crash would lose confirmed writes.
 	AssumeDurable bool
+	// TakeOver names the cluster from which [Store.Admit] may take the store, as a refusal has named it.
+	TakeOver string
 	// AwaitAdmission makes all calls fail until [Store.Admit] has accepted the Redis.
 	AwaitAdmission bool
 }
@@ -109,6 +112,7 @@ func newStore(rawURL string, cfg Config, timeout time.Duration) (*Store, error) 
 	}
 	cfg.AllowEviction = cfg.AllowEviction || set.AllowEviction
 	cfg.AssumeDurable = cfg.AssumeDurable || set.AssumeDurable
+	cfg.TakeOver = cmp.Or(set.TakeOver, cfg.TakeOver)
 	cfg.WaitReplicas = max(cfg.WaitReplicas, set.WaitReplicas)
 	if cfg.Prefix == "" {
 		cfg.Prefix = "limpet"

@@ -19,6 +19,7 @@ type Settings struct {
 	AllowEviction bool
 	WaitReplicas  int
 	AssumeDurable bool
+	TakeOver      string
 }
 
 // ParseURL parses a URL of the form
@@ -28,8 +29,8 @@ type Settings struct {
 // Use rediss for TLS. A single host is a standalone server. With master_name=NAME, the hosts are the Sentinels that
 // monitor NAME (default port 26379), and sentinel_username and sentinel_password authenticate to them. With
 // cluster=true, the hosts are any nodes of a Cluster, and DB must be 0. The other parameters are prefix=TEXT, which
-// prefixes all keys, allow_eviction=true, assume_durable=true and wait_replicas=N. White space around the URL and
-// around each host is ignored.
+// prefixes all keys, allow_eviction=true, assume_durable=true, wait_replicas=N and take_over=ID. White space around
+// the URL and around each host is ignored.
 //
 // Errors never quote the URL, because any part of a malformed URL may belong to a password.
 func ParseURL(raw string) (*redis.UniversalOptions, Settings, error) {
@@ -170,11 +171,13 @@ func parameters(o *redis.UniversalOptions, query string) (Settings, error) {
 			set.AllowEviction, err = truth(name, v)
 		case "assume_durable":
 			set.AssumeDurable, err = truth(name, v)
+		case "take_over":
+			set.TakeOver = v
 		case "wait_replicas":
 			set.WaitReplicas, err = replicas(name, v)
 		default:
 			err = errors.New("unknown parameter: want master_name, sentinel_username, sentinel_password, cluster, prefix, " +
-				"allow_eviction, assume_durable or wait_replicas")
+				"allow_eviction, assume_durable, wait_replicas or take_over")
 		}
 		if err != nil {
 			return Settings{}, err

@@ -17,7 +17,7 @@ var (
 	urlValue  = regexp.MustCompile(`^[A-Za-z0-9._-]*$`)
 
 	// openParameters are the URL query parameters that never hold a secret.
-	openParameters = []string{"master_name", "cluster", "prefix", "allow_eviction", "assume_durable", "wait_replicas"}
+	openParameters = []string{"master_name", "cluster", "prefix", "allow_eviction", "assume_durable", "wait_replicas", "take_over"}
 )
 
 // MaskURL replaces with *** every part of a URL that could hold a secret. It keeps the scheme, the hosts, a database
