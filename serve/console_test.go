@@ -118,7 +118,7 @@ func TestHelpBeginsWithDailyUse(t *testing.T) {
 	m := newMachine(t, variant{Version: "v1"})
 	m.run(0, "[flags]\n\nEveryday commands:\n  serve ", "--help")
 	usual, _, _ := strings.Cut(m.run(0, "--acme-ca", "serve", "--help"), "Other flags:")
-	if !strings.Contains(usual, "\n  --backup-to") || strings.Count(usual, "\n  --") > 6 {
+	if !strings.Contains(usual, "\n  --backup-to") || strings.Count(usual, "\n  --") > 7 {
 		t.Errorf("the help of serve begins with:\n%s", usual)
 	}
 }

@@ -124,6 +124,11 @@ func (v service) install(ctx context.Context, s *settings, m *membership, r relo
 	if err != nil {
 		return err
 	}
+	if v.backupKey == nil { // otherwise it is the cluster's
+		if v.givenKey, err = s.chooseBackupKey(ctx, v.name, v.data); err != nil {
+			return err
+		}
+	}
 	isNewMachine := absent(v.data.Path(datadir.ClusterKey))
 	isNewHost := m.joins() && s.redis != "" && !slices.Contains(v.installed(), v.nodeUnit(hostRole))
 	if err := mv.run(ctx, v, out); err != nil {
@@ -282,6 +287,12 @@ func (v service) write(ctx context.Context, s *settings, secret []byte) error {
 	if err := initData(v.data); err != nil {
 		return err
 	}
+	hasNewKey := v.givenKey != (remote.Key{})
+	if hasNewKey {
+		if err := offsite.AdoptKey(v.data, v.givenKey); err != nil {
+			return err
+		}
+	}
 	if v.nodes != nil {
 		if err := v.writeNodeData(s, secret); err != nil {
 			return err
@@ -316,7 +327,7 @@ func (v service) write(ctx context.Context, s *settings, secret []byte) error {
 		return fmt.Errorf("let user %s read the imported files: %w", v.user(), err)
 	}
 	system := datadir.System(v.name)
-	if v.data != system || v.nodes != nil { // otherwise systemd does it
+	if v.data != system || v.nodes != nil || hasNewKey { // otherwise systemd does it
 		if _, err := output(exec.CommandContext(ctx, "chown", "-R", v.user()+":", string(v.data)+"/")); err != nil {
 			return fmt.Errorf("give %s to user %s: %w", v.data, v.user(), err)
 		}

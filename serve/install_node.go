@@ -218,7 +218,7 @@ func (m *membership) checkBackups(ctx context.Context, v service, s *settings) e
 	if startsTheCluster := m.first && m.keyFile == ""; !m.joins() || startsTheCluster {
 		return s.checkDestination(ctx, v.data)
 	}
-	if v.backupKey == nil && !v.data.Has(datadir.BackupKey) && !m.first {
+	if v.backupKey == nil && s.backupKey == "" && !v.data.Has(datadir.BackupKey) && !m.first {
 		return errors.New("--backup-to needs the same key on all machines: set it on the first one, and bring that one's " +
 			"settings here with --print-settings and --settings-file")
 	}

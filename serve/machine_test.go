@@ -23,6 +23,7 @@ import (
 	"testing"
 
 	"github.com/limpet-games/limpet/client"
+	"github.com/limpet-games/limpet/internal/backup/remote"
 	"github.com/limpet-games/limpet/internal/supervisor"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/internal/testkit/wait"
@@ -278,4 +279,11 @@ func (p *player) play(build, input string) reply {
 func (p *player) save() {
 	p.t.Helper()
 	must(p.t, p.room.Settle(wait.Context(p.t)))
+}
+
+// newBackupKey returns a value for --backup-key.
+func newBackupKey(t *testing.T) string {
+	key, err := remote.NewKey()
+	must(t, err)
+	return key.Text()
 }

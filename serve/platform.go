@@ -120,7 +120,7 @@ func (s *settings) checkVolume(dir datadir.Dir, log zerolog.Logger) (problem str
 	if storage == "" {
 		return "", nil
 	}
-	loss, remedy := "all rooms", "set --backup-to to a bucket"
+	loss, remedy := "all rooms", "set --backup-to to a bucket and --backup-key to a key that you keep"
 	if s.redis != "" {
 		loss, remedy = "the cluster secret, and with it all seats", "set "+flags.ClusterKeyVariable
 	}
@@ -129,7 +129,7 @@ func (s *settings) checkVolume(dir datadir.Dir, log zerolog.Logger) (problem str
 	hasRun := err == nil && !last.Unused
 	switch {
 	case s.backupsOutliveContainer():
-		return problem + " until you restore a remote backup, whose key you must have kept", nil
+		return problem + " until you restore a remote backup", nil
 	case s.trial, s.testCopy, hasRun:
 		return problem, nil
 	}

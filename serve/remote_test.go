@@ -79,10 +79,13 @@ func TestRemoteBackups(t *testing.T) {
 	t.Parallel()
 	to, old := filepath.Join(t.TempDir(), "off site"), newMachine(t, variant{Version: "v1"})
 	old.write("keys", []byte(strings.Repeat("5a", 32)+"\n"))
-	args := []string{"--hosts", "1", "--backup-to", to, "--backup-every", "2s", "--", "--word", "kept", "--checkpoint-keys-file", "keys"}
+	old.run(1, "backup --new-key", "serve", "--listen", old.listen, "--backup-to", to)
+	key := newBackupKey(t)
+	args := []string{"--hosts", "1", "--backup-to", to, "--backup-key", key, "--backup-every", "2s", "--", "--word", "kept", "--checkpoint-keys-file", "keys"}
 	server := old.serve(args...)
+	old.write("limpet-serve-test/remote/key-unsaved", nil) // as of a key that an earlier release has generated
 	old.reports("backup_key_unsaved")
-	key := old.run(0, remote.KeyPrefix, "backup", "--print-key")
+	old.run(0, key, "backup", "--print-key")
 	p := old.join("new", 0)
 	user := p.play("v1", "").User
 	p.save()
@@ -155,7 +158,7 @@ func TestRemoteBackupsOfRedis(t *testing.T) {
 	must(t, err)
 	t.Cleanup(func() { redis.Signal(syscall.SIGKILL) })
 	url, to, old := "redis://"+ip+":6379", t.TempDir(), newMachine(t, variant{Version: "v1"})
-	server := old.serve("--hosts", "1", "--redis", url, "--backup-to", to, "--backup-every", "1s")
+	server := old.serve("--hosts", "1", "--redis", url, "--backup-to", to, "--backup-key", newBackupKey(t), "--backup-every", "1s")
 	p := old.join("new", 0)
 	p.play("v1", "")
 	p.save()

@@ -42,7 +42,7 @@ func (a *app) runRestore(ctx context.Context, args []string, std cli.Streams) in
 		}
 		return err
 	})
-	f.String(&r.Key, "backup-key", "", "FILE", "the key from limpet backup --print-key, or a file with it; defaults to this server's")
+	f.String(&r.Key, "backup-key", "", "FILE", "the key of the backups, or a file with it; defaults to this server's")
 	f.Bool(&list, "list", "list the times of the backups, and change nothing")
 	f.Bool(&r.TestCopy, "test-copy", "make a copy for testing, which never writes to a bucket, and sends no alert or heartbeat")
 	f.Bool(&r.AllDeletions, "all-deletions", "also delete the users whom another server has deleted since the backup")

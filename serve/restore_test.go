@@ -54,7 +54,7 @@ func TestRestoreFindsRedis(t *testing.T) {
 	must(t, err)
 	defer func() { _ = store.Shut() }()
 	m := newMachine(t, variant{Version: "v1"})
-	args := []string{"--hosts", "1", "--redis", url, "--backup-to", t.TempDir(), "--backup-every", "1s"}
+	args := []string{"--hosts", "1", "--redis", url, "--backup-to", t.TempDir(), "--backup-key", newBackupKey(t), "--backup-every", "1s"}
 	server := m.serve(args...)
 	p := m.join("new", 0)
 	p.play("v1", "")
@@ -168,7 +168,7 @@ func TestRestoreRepairsTheEmbeddedStore(t *testing.T) {
 		_, err = file.WriteAt(make([]byte, 4096), 4096) // the page of the rooms
 		must(t, errors.Join(err, file.Close()))
 	}
-	args := []string{"--hosts", "1", "--backup-to", t.TempDir(), "--backup-every", "1s"}
+	args := []string{"--hosts", "1", "--backup-to", t.TempDir(), "--backup-key", newBackupKey(t), "--backup-every", "1s"}
 	server := m.serve(args...)
 	p := m.join("new", 0)
 	p.play("v1", "")

@@ -22,7 +22,7 @@ import (
 const maxSecretsFile = 64 << 10
 
 // unusedSecrets are settings of other commands that serve neither uses nor passes on.
-var unusedSecrets = []string{"ops-tls-cert", "ops-tls-key", "cluster-ca", "node-cert", "node-key", "backup-key"}
+var unusedSecrets = []string{"ops-tls-cert", "ops-tls-key", "cluster-ca", "node-cert", "node-key"}
 
 // prepareSecrets takes the secrets that the environment has, and generates the others.
 func (s *settings) prepareSecrets(dir datadir.Dir, log zerolog.Logger) error {

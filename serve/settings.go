@@ -37,6 +37,7 @@ type settings struct {
 	trial        bool   // likewise
 	backups      offsite.Schedule
 	backupTo     offsite.Destination
+	backupKey    string      // its text, or a file
 	inherited    bool        // from a restored backup
 	restoredIn   datadir.Dir // has the datadir.RestoredSettings that this user can trust
 	log          daemon.LogFlags
@@ -63,7 +64,7 @@ const aboutSettings = "\n\nArguments after -- go to the room hosts. The environm
 
 func newSettings(command, about string) (*settings, error) {
 	f := flags.New("limpet "+command, about+aboutSettings)
-	f.Usual("domain", "listen", "data", "backup-to", "alert-url", "heartbeat-url")
+	f.Usual("domain", "listen", "data", "backup-to", "backup-key", "alert-url", "heartbeat-url")
 	s := &settings{flags: f}
 	f.String(&s.data, "data", "", "DIR", "directory for rooms, secrets, certificates and builds; defaults to "+
 		"/var/lib/limpet-GAME for root, otherwise ~/.local/state/limpet-GAME")
@@ -85,6 +86,7 @@ func newSettings(command, about string) (*settings, error) {
 		s.backupTo, err = offsite.ParseDestination(text)
 		return err
 	})
+	f.String(&s.backupKey, "backup-key", "", "FILE", "key for --backup-to, or a file with it, from backup --new-key; the data directory keeps a copy")
 	f.Bool(new(bool), "run-tasks", "in a test copy, run the tasks that its rooms start, which may call your other services")
 	s.backups.Register(f)
 	s.log.Register(f)

@@ -26,7 +26,7 @@ func TestSlipsAreReported(t *testing.T) {
 	}))
 	t.Cleanup(webhook.Close)
 	m := newMachine(t, variant{Version: "v1"})
-	args := []string{"--hosts", "1", "--backup-to", t.TempDir(), "--alert-url", webhook.URL}
+	args := []string{"--hosts", "1", "--backup-to", t.TempDir(), "--backup-key", newBackupKey(t), "--alert-url", webhook.URL}
 	server := m.serve(args...)
 	m.run(0, "it can be restored", "backup", "--check")
 	m.reports("setting_doubtful")

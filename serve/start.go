@@ -112,6 +112,9 @@ func (a *app) serve(ctx context.Context, s *settings, std cli.Streams) error {
 	if s.inherited {
 		log.Info().Str("file", dir.Path(offsite.SettingsFile)).Msg("settings default to those of the restored backup")
 	}
+	if err := s.takeBackupKey(ctx, a.name, dir); err != nil {
+		return err
+	}
 	if err := s.prepareSecrets(dir, log); err != nil {
 		return err
 	}

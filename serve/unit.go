@@ -12,6 +12,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/limpet-games/limpet/internal/backup/remote"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 )
@@ -28,6 +29,7 @@ type service struct {
 
 	backupDir string      // of the remote backups, unless they go to a bucket
 	backupKey []byte      // from another machine
+	givenKey  remote.Key  // from --backup-key, if the data directory must get it
 	inherited bool        // its settings default to those of a restored backup
 	adopted   []file      // from that backup, or from another machine
 	lastData  datadir.Dir // of the installed service, if there is one
@@ -66,7 +68,7 @@ func saved(env []string) (all []string) {
 	// They would turn the unit's other commands into dry runs, or force them.
 	delete(values, flags.EnvName("dry-run"))
 	delete(values, flags.EnvName("force"))
-	delete(values, flags.EnvName("backup-key")) // of a restore
+	delete(values, flags.EnvName("backup-key")) // the data directory has it
 	delete(values, flags.EnvName("unset"))
 	delete(values, flags.EnvName("print-settings"))
 	delete(values, flags.EnvName("settings-file"))

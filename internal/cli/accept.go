@@ -17,7 +17,7 @@ func AcceptFlag(f *flags.Set, a *judge.Accepted) {
 		"checks still apply", judge.CheckName)
 }
 
-var secretURL = regexp.MustCompile(`://.*[@?]|^--?(alert|heartbeat)-url`)
+var secretURL = regexp.MustCompile(`://.*[@?]|^--?(alert|heartbeat)-url|AGE-SECRET-KEY-`)
 
 // AdviseAccept adds to an error the command that accepts all its findings, if it has any. command has the words of the one that failed.
 func AdviseAccept(err error, command ...string) error {

@@ -24,7 +24,7 @@ func runBackup(ctx context.Context, args []string, std Streams) int {
 	var checks, showsKey, makesKey, takesOver bool
 	f.Bool(&checks, "check", "in place of DIR: prove that the server's newest backup can be restored, as it does daily")
 	f.Bool(&showsKey, "print-key", "in place of DIR: print the key of the backups in --backup-to, which a restore on another machine needs")
-	f.Bool(&makesKey, "new-key", "in place of DIR: print a new key, for the --backup-key of a cluster's hosts")
+	f.Bool(&makesKey, "new-key", "in place of DIR: print a new key, for --backup-key")
 	f.Bool(&takesOver, "take-over", "in place of DIR: take the backups, the alerts and the heartbeat over from another server")
 	var cluster clusterBackups
 	cluster.register(f)

@@ -39,7 +39,7 @@ export async function showBackups(server) {
   const { remote } = server.backups;
   const staysHere = !remote || remote.local;
   renew($('backup-state'), h('div', { class: 'stack' },
-    warning(staysHere ? 'No backup leaves this machine. Set --backup-to, so that the game survives its loss.' : ''),
+    warning(staysHere ? 'No backup leaves this machine. Set --backup-to and --backup-key, so that the game survives its loss.' : ''),
     ...(remote ? describe(remote) : []), h('p', {}, 'To make one now that you can carry away, run ', typed('backup DIR'))));
 }
 

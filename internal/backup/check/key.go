@@ -23,7 +23,7 @@ func wrongKey(dir datadir.Dir) error {
 	if _, err := os.Lstat(dir.Path(previousKeyFile)); err == nil {
 		source = "from " + dir.Path(previousKeyFile)
 	}
-	return fmt.Errorf("%w: put their key back %s, or restart with a new path in --backup-to", ErrWrongKey, source)
+	return fmt.Errorf("%w: put their key back %s, or restart with a new path in --backup-to and a new --backup-key", ErrWrongKey, source)
 }
 
 // Key is the quick part of a check. It returns an error that wraps [ErrWrongKey] if the bucket has backups, and the key

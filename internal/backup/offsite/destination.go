@@ -68,7 +68,8 @@ func LastDestination(dir datadir.Dir) (Destination, error) {
 	return Destination(strings.TrimSuffix(string(text), "\n")), err
 }
 
-// Prepare makes d the destination of a data directory, and generates the key if there is none.
+// Prepare makes d the destination of a data directory, which should have a key from [AdoptKey]. If its key was lost, it gets a new one,
+// so that the server can start. That opens none of the backups in d, so none is added, and the operator is told.
 func (d Destination) Prepare(dir datadir.Dir) error {
 	if err := os.MkdirAll(dir.Path(datadir.Remote), 0o700); err != nil {
 		return err

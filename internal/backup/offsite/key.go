@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/limpet-games/limpet/internal/backup/remote"
+	"github.com/limpet-games/limpet/internal/supervisor"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/internal/sys/textfile"
 )
@@ -73,6 +75,25 @@ func KeyOf(dir datadir.Dir) (remote.Key, error) {
 		return remote.Key{}, noDestination(dir)
 	}
 	return ReadKey(dir.Path(datadir.BackupKey))
+}
+
+// AdoptKey makes a key that the operator has the key of a data directory. Another one that was there is kept beside it, because it
+// may have backups elsewhere.
+func AdoptKey(dir datadir.Dir, key remote.Key) error {
+	held, err := KeyOf(dir)
+	if err == nil && held.Text() == key.Text() { // the disk may be full
+		return MarkKeySaved(dir)
+	}
+	path := dir.Path(datadir.BackupKey)
+	if dir.Has(datadir.BackupKey) {
+		if err := os.Rename(path, path+".until-"+time.Now().UTC().Format("20060102-150405.000")); err != nil {
+			return err
+		}
+	}
+	if err := supervisor.WriteFile(path, []byte(key.Text()+"\n")); err != nil {
+		return err
+	}
+	return MarkKeySaved(dir)
 }
 
 // KeyUnsaved reports whether the key may exist only in the data directory.

@@ -77,8 +77,8 @@ func (r Request) readKey(from offsite.Destination) (remote.Key, error) {
 	case r.Key != "":
 		return offsite.LoadKey(r.Key)
 	case !r.Dir.Has(datadir.BackupKey):
-		return remote.Key{}, errors.New("remote backups are encrypted: set --backup-key to the key that limpet backup --print-key " +
-			"has shown, which is also " + datadir.BackupKey + " in the server's data directory")
+		return remote.Key{}, errors.New("remote backups are encrypted: set --backup-key to the key that the server was given or that " +
+			"limpet backup --print-key has shown, which is also " + datadir.BackupKey + " in the server's data directory")
 	}
 	return offsite.ReadKey(r.Dir.Path(datadir.BackupKey))
 }

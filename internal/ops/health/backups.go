@@ -21,10 +21,10 @@ var (
 		Do: "Fix the cause in the details, and run limpet backup --check. The server replaces damaged objects by itself."})
 	BackupsTooLarge = condition(byGateways, api.Warning, "backups_too_large", Condition{
 		Title: "Backups are too large for their limit: only the newest are kept", Runbook: "LimpetBackupsFail",
-		Do: "Raise --backup-limit, free some disk space, or set --backup-to."})
+		Do: "Raise --backup-limit, free some disk space, or set --backup-to and --backup-key."})
 	BackupsThinned = condition(byGateways, api.Hint, "backups_thinned", Condition{
 		Title: "The oldest backups are removed early, for lack of space", Runbook: "LimpetBackupsFail",
-		Do: "To keep them, raise --backup-limit, free some disk space, or set --backup-to. Otherwise lower --backup-keep."})
+		Do: "To keep them, raise --backup-limit, free some disk space, or set --backup-to and --backup-key. Otherwise lower --backup-keep."})
 	SettingDoubtful = condition(byGateways, api.Hint, "setting_doubtful", Condition{
 		Title: "A setting may not do what you intend",
 		Do:    "Change it as the details say, with limpet install or at the next start."})

@@ -70,11 +70,11 @@ func TestLostMachine(t *testing.T) {
 	ctx, storage, oldMachine, newMachine := t.Context(), launchS3(t), t.TempDir(), t.TempDir()
 	game, err := world.Build(ctx, t.TempDir(), "v1")
 	must(t, err)
-	old := serve(t, cluster.ServeConfig{Game: game, Dir: oldMachine, Flags: []string{
-		"--backup-to", storage.URL("world"), "--backup-every", every.String(), "--hosts", "2",
-	}})
-	key, err := cluster.Output(ctx, ".", game, "backup", "--print-key", "--data", string(old.Data))
+	key, err := cluster.Output(ctx, ".", game, "backup", "--new-key")
 	must(t, err)
+	old := serve(t, cluster.ServeConfig{Game: game, Dir: oldMachine, Flags: []string{
+		"--backup-to", storage.URL("world"), "--backup-key", string(key), "--backup-every", every.String(), "--hosts", "2",
+	}})
 	ps, err := world.Play(ctx, old.URL, *players)
 	must(t, err)
 	defer func() { _ = ps.Stop() }() // they lose their server

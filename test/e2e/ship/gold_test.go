@@ -63,8 +63,9 @@ func TestTutorialToItsEnd(t *testing.T) {
 	follow(r.server, "repair", "ID", deploy[1])
 	follow(r.server, "repair", "ID", deploy[1], "--dry-run", "--yes")
 
-	r.sh(r.server, "! sudo mygame install --backup-to 's3://wrong:wrong@games/mygame?endpoint=http://"+storage.Addr+"'")
-	key := regexp.MustCompile(`AGE-SECRET-KEY-\w+`).FindString(follow(r.server, "bucket"))
+	key := regexp.MustCompile(`AGE-SECRET-KEY-\w+`).FindString(follow(r.server, "key"))
+	r.sh(r.server, "! sudo mygame install --backup-key key.txt --backup-to 's3://wrong:wrong@games/mygame?endpoint=http://"+storage.Addr+"'")
+	follow(r.server, "bucket")
 	beforeTheWin := time.Now().Format(time.RFC3339Nano)
 	p.wins(70)
 	follow(r.server, "player", "USER", p.user, "1m", beforeTheWin)
