@@ -13,6 +13,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/rs/zerolog"
+
 	"github.com/limpet-games/limpet/internal/backup/bucket"
 	"github.com/limpet-games/limpet/internal/backup/offsite"
 	"github.com/limpet-games/limpet/internal/backup/remote"
@@ -171,6 +173,9 @@ func (v service) install(ctx context.Context, s *settings, m *membership, r relo
 func (v service) prepare(ctx context.Context, s *settings, m *membership, r reloadRequest, out io.Writer) (secret []byte, mv move, err error) {
 	if err = v.check(s); err == nil && m.joins() {
 		secret, err = m.secret(v.data, r.Force)
+	}
+	if err == nil && !m.joins() { // serve would refuse it
+		_, err = s.checkVolume(v.data, zerolog.Nop())
 	}
 	if err == nil {
 		mv, err = v.planMove(ctx, s, m)

@@ -103,19 +103,19 @@ func adviseOnVolume(err error) error {
 	return err
 }
 
-// temporaryStorage describes where a directory is if the next deploy discards it, and otherwise returns "".
+// temporaryStorage describes where a directory is if the next deploy or reboot discards it, and otherwise returns "".
 var temporaryStorage = container.Temporary
 
-// checkVolume returns what will be lost with the container, if anything. It fails for a new server whose players would lose
-// that for good. A server that has run in the directory before starts, because a refusal would save nothing.
+// checkVolume returns what will be lost with the container or in a reboot, if anything. It fails for a new server whose players would
+// lose that for good. A server that has run in the directory before starts, because a refusal would save nothing.
 func (s *settings) checkVolume(dir datadir.Dir, log zerolog.Logger) (problem string, err error) {
 	needsNoVolume := s.redis != "" && hasGivenClusterKey(dir)
-	if !s.hosting.container || needsNoVolume {
+	if needsNoVolume {
 		return "", nil
 	}
-	storage, err := temporaryStorage(string(dir))
+	storage, err := s.storageOf(string(dir))
 	if err != nil {
-		log.Warn().Err(err).Msg("cannot tell whether the data directory is on a volume")
+		log.Warn().Err(err).Msg("cannot tell whether the data directory is on a lasting disk")
 	}
 	if storage == "" {
 		return "", nil
@@ -124,17 +124,20 @@ func (s *settings) checkVolume(dir datadir.Dir, log zerolog.Logger) (problem str
 	if s.redis != "" {
 		loss, remedy = "the cluster secret, and with it all seats", "set "+flags.ClusterKeyVariable
 	}
-	problem = fmt.Sprintf("%s is on %s, so the next deploy loses %s", dir, storage, loss)
+	event, remedy := "deploy", "mount a named volume there or above it, or "+remedy
+	if !s.hosting.container {
+		event, remedy = "reboot", "choose a directory on a disk with --data"
+	}
+	problem = fmt.Sprintf("%s is on %s, so the next %s loses %s", dir, storage, event, loss)
 	last, err := dir.ReadState()
 	hasRun := err == nil && !last.Unused
 	switch {
-	case s.backupsOutliveContainer():
+	case s.hosting.container && s.backupsOutliveContainer():
 		return problem + " until you restore a remote backup", nil
 	case s.trial, s.testCopy, hasRun:
 		return problem, nil
 	}
-	return "", fmt.Errorf("%s\nmount a named volume there or above it, or %s; if this is only a trial, set --trial or %s",
-		problem, remedy, setting("trial", "true"))
+	return "", fmt.Errorf("%s\n%s; if this is only a trial, run serve with --trial or %s", problem, remedy, setting("trial", "true"))
 }
 
 // backupsOutliveContainer reports whether there are remote backups, in a bucket or on a volume.
@@ -142,12 +145,16 @@ func (s *settings) backupsOutliveContainer() bool {
 	if !s.backupTo.IsDir() {
 		return s.backupTo != ""
 	}
-	dir := string(s.backupTo)
-	for absent(dir) { // the first backup creates it
+	storage, err := s.storageOf(string(s.backupTo))
+	return err == nil && storage == ""
+}
+
+// storageOf is temporaryStorage for a directory that may be created later.
+func (s *settings) storageOf(dir string) (string, error) {
+	for absent(dir) {
 		dir = filepath.Dir(dir)
 	}
-	storage, err := temporaryStorage(dir)
-	return err == nil && storage == ""
+	return temporaryStorage(dir, s.hosting.container)
 }
 
 func (srv *server) addRivalWatch(parts *daemon.Parts) {

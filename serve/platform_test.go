@@ -61,8 +61,8 @@ func TestVolumeThatCannotBeWrittenGetsAdvice(t *testing.T) {
 
 func TestNewServerRefusesADiskThatTheNextDeployDiscards(t *testing.T) {
 	volume := t.TempDir()
-	defer func(real func(string) (string, error)) { temporaryStorage = real }(temporaryStorage)
-	temporaryStorage = func(dir string) (string, error) {
+	defer func(real func(string, bool) (string, error)) { temporaryStorage = real }(temporaryStorage)
+	temporaryStorage = func(dir string, _ bool) (string, error) {
 		if strings.HasPrefix(dir, volume) {
 			return "", nil
 		}
@@ -73,9 +73,13 @@ func TestNewServerRefusesADiskThatTheNextDeployDiscards(t *testing.T) {
 		settings
 		key              string
 		onVolume, hasRun bool
+		noContainer      bool
 		advice, problem  string
 	}{
 		"no setting":              {advice: "--backup-to"},
+		"a machine":               {noContainer: true, advice: "--data"},
+		"a machine with a bucket": {noContainer: true, settings: settings{backupTo: "s3://bucket/game"}, advice: "--data"},
+		"a trial on a machine":    {noContainer: true, settings: settings{trial: true}, problem: "reboot loses all rooms"},
 		"a volume":                {onVolume: true},
 		"a trial":                 {settings: settings{trial: true}, problem: "loses all rooms"},
 		"a test copy":             {settings: settings{restoredState: restoredState{testCopy: true}}, problem: "loses all rooms"},
@@ -96,7 +100,7 @@ func TestNewServerRefusesADiskThatTheNextDeployDiscards(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		c.hosting.container = true
+		c.hosting.container = !c.noContainer
 		problem, err := c.checkVolume(dir, zerolog.Nop())
 		if (problem == "") != (c.problem == "") || !strings.Contains(problem, c.problem) {
 			t.Errorf("%s: the problem is %q, want %q in it", name, problem, c.problem)
@@ -104,7 +108,7 @@ func TestNewServerRefusesADiskThatTheNextDeployDiscards(t *testing.T) {
 		if (err == nil) != (c.advice == "") {
 			t.Errorf("%s: got %v", name, err)
 		}
-		for _, remedy := range []string{"volume", "--trial", c.advice} {
+		for _, remedy := range []string{"--trial", c.advice} {
 			if err != nil && !strings.Contains(err.Error(), remedy) {
 				t.Errorf("%s: %q does not name %s", name, err, remedy)
 			}

@@ -36,7 +36,7 @@ func (a *app) runServe(ctx context.Context, args []string, std cli.Streams) int 
 	}
 	s.flags.String(&s.acceptBuild, "accept-build", "", "ID", "start this build even if stored rooms do not load or lose data; a start "+
 		"that rejects a build names its ID")
-	s.flags.Bool(&s.trial, "trial", "start in a container although its next deploy discards the data directory")
+	s.flags.Bool(&s.trial, "trial", "start although the next deploy or reboot discards the data directory, or the game has its data in another")
 	s.hosting = a.hosting()
 	if status, ok := a.parseServe(s, args, std); !ok {
 		if status != 0 {
@@ -78,6 +78,9 @@ func (a *app) serve(ctx context.Context, s *settings, std cli.Streams) error {
 		return err
 	}
 	log := s.log.New(std.Err, "serve", a.name)
+	if err := s.checkChoice(ctx, a.name, dir); err != nil {
+		return err
+	}
 	if s.hosting.container {
 		awaitPredecessor(ctx, dir, log)
 	}

@@ -221,7 +221,7 @@ groups:
         for: 60s
         labels: { severity: ticket }
         annotations:
-          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}The server's data will be lost with its container"
+          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}The server's data will be lost with its container, or in a reboot"
       - alert: LimpetDegrading
         expr: max without (severity) (limpet_problems{problem=~"backups_too_large|backup_key_unsaved|goroutines_leak|code_slow|state_large|host_busy|room_hot|inputs_undecodable|store_rolled_back|state_growing|state_near_limit|state_over_limit|deletion_overdue|releases_apart|maintenance|other|alerts_fail"}) == 1 or max without (severity) (limpet_problems{problem=~"store_slow|memory_growing|handlers_fail",severity="warning"}) == 1
         for: 60s

@@ -10,7 +10,7 @@ type Server struct {
 	Reloading bool `json:"reloading,omitempty"`
 	// NotDeployed says why the server has started with another build than its executable. A reload that succeeds clears it.
 	NotDeployed string `json:"not_deployed,omitempty"`
-	// DataTemporary says what will be lost with the server's container, if anything.
+	// DataTemporary says what will be lost with the server's container or in a reboot, if anything.
 	DataTemporary string `json:"data_temporary,omitempty"`
 	// SecondServer describes another serve that is using the same Redis, if there is one.
 	SecondServer string `json:"second_server,omitempty"`

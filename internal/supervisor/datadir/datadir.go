@@ -59,6 +59,10 @@ type State struct {
 	RedisUsed bool `json:"redis_used,omitempty"`
 	// Unused is set until a host has reached the store. Until then, the server may still choose another.
 	Unused bool `json:"unused,omitempty"`
+	// Trial is set if the server ran with --trial.
+	Trial bool `json:"trial,omitempty"`
+	// Restored is set if a restore has filled the directory before its first start.
+	Restored bool `json:"restored,omitempty"`
 	// Joined is set if the nodes belong to a cluster, and systemd runs them in place of serve.
 	Joined bool `json:"joined,omitempty"`
 }
@@ -212,6 +216,9 @@ func Find(game, data string) (Found, error) {
 	}
 	return choose([]Dir{Dir(dir)}, game, data)
 }
+
+// Known returns the directories of a game that Find would search.
+func Known(game string) []Dir { return candidates(game, ownHomes()...) }
 
 // FindForSudo finds a server of the user who has run sudo. Dir is empty unless exactly one is running.
 func FindForSudo(game string) Found {

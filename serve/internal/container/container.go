@@ -1,4 +1,4 @@
-// Package container tells whether this process runs in a container, and which of its directories outlive that.
+// Package container tells whether this process runs in a container, and which directories outlive that, or a reboot.
 package container
 
 import (
@@ -22,8 +22,9 @@ func Inside() bool {
 	return onPlatform || os.Getpid() == 1 || os.Getenv("XDG_STATE_HOME") == imageHome
 }
 
-// Temporary describes the storage of an existing directory if it ends with the container, and otherwise returns "".
-func Temporary(dir string) (string, error) {
+// Temporary describes the storage of an existing directory if a reboot discards it or, inside a container, the next deploy. Otherwise
+// it returns "".
+func Temporary(dir string, inside bool) (string, error) {
 	dir, err := filepath.EvalSymlinks(dir)
 	if err != nil {
 		return "", err
@@ -32,7 +33,11 @@ func Temporary(dir string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return mountOf(dir, string(table)).temporary(), nil
+	m := mountOf(dir, string(table))
+	if !inside && !m.isInMemory() {
+		return "", nil
+	}
+	return m.temporary(), nil
 }
 
 // mount is a line of the table that proc_pid_mountinfo(5) describes.
@@ -55,7 +60,7 @@ func mountOf(dir, table string) mount {
 		}
 		m := mount{root: fields[3], point: unescape.Replace(fields[4])}
 		m.kind, _, _ = strings.Cut(after, " ")
-		if strings.HasPrefix(dir+"/", m.point+"/") && len(m.point) >= len(found.point) {
+		if strings.HasPrefix(dir+"/", strings.TrimSuffix(m.point, "/")+"/") && len(m.point) >= len(found.point) {
 			found = m
 		}
 	}
@@ -65,12 +70,16 @@ func mountOf(dir, table string) mount {
 // unnamedVolume matches the volume that Docker or Podman creates for each container if the image declares one.
 var unnamedVolume = regexp.MustCompile(`/[0-9a-f]{64}/_data$`)
 
+func (m mount) isInMemory() bool {
+	return m.kind == "tmpfs" || m.kind == "ramfs" || m.kind == "devtmpfs"
+}
+
 func (m mount) temporary() string {
 	switch {
+	case m.isInMemory():
+		return "a file system in memory"
 	case m.point == "/":
 		return "the container's temporary file system"
-	case m.kind == "tmpfs" || m.kind == "ramfs":
-		return "a file system in memory"
 	case unnamedVolume.MatchString(m.root):
 		return "a volume without a name"
 	case strings.Contains(m.root, "/kubernetes.io~empty-dir/"):

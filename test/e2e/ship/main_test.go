@@ -56,8 +56,13 @@ func enter(m *testing.M) (status int, err error) {
 		if _, _, err := netns.Enter(); err != nil {
 			return 1, err
 		}
+		disk, err := os.MkdirTemp("", "limpet-ship-")
+		if err != nil {
+			return 1, err
+		}
+		defer func() { _ = os.RemoveAll(disk) }() // the mounts in it are the child's alone
 		cmd := exec.Command("/proc/self/exe", os.Args[1:]...)
-		cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), stage+"=2"), os.Stdout, os.Stderr
+		cmd.Env, cmd.Stdout, cmd.Stderr = append(os.Environ(), stage+"=2", diskVariable+"="+disk), os.Stdout, os.Stderr
 		cmd.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS, Pdeathsig: syscall.SIGKILL}
 		return 0, cmd.Run()
 	}
@@ -75,7 +80,10 @@ func enter(m *testing.M) (status int, err error) {
 	return m.Run(), nil
 }
 
-// shadow covers a directory with one in memory that has the same entries, except for the hidden ones and the game's.
+// diskVariable names the directory that holds those of shadow. serve refuses a file system in memory.
+const diskVariable = "SHIP_TEST_DISK"
+
+// shadow covers a directory with a temporary one that has the same entries, except for the hidden ones and the game's.
 // New entries then stay out of the real directory.
 func shadow(dir string, hidden ...string) error {
 	covered, err := os.Open(dir)
@@ -87,7 +95,11 @@ func shadow(dir string, hidden ...string) error {
 	if err != nil {
 		return err
 	}
-	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "mode=755"); err != nil {
+	cover := filepath.Join(os.Getenv(diskVariable), dir)
+	if err := os.MkdirAll(cover, 0o755); err != nil {
+		return err
+	}
+	if err := syscall.Mount(cover, dir, "", syscall.MS_BIND, ""); err != nil {
 		return fmt.Errorf("cover %s: %w", dir, err)
 	}
 	for _, e := range entries {
