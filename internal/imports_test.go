@@ -61,7 +61,7 @@ var only = map[string][]string{
 	"rooms/internal/actor": {
 		"rooms", "rooms/internal/commit", "rooms/internal/mail", "rooms/internal/codec", "rooms/internal/route", "rooms/internal/stream",
 		"rooms/internal/deadline", "rooms/internal/panics", "rooms/internal/task", "rooms/internal/admit", "rooms/internal/spectate",
-		"rooms/internal/share", "rooms/internal/transfer", "rooms/internal/stay", "rooms/internal/effect", "rooms/internal/result",
+		"rooms/internal/share", "rooms/internal/transfer", "rooms/internal/stay", "rooms/internal/result",
 		"rooms/internal/cooldown", "rooms/internal/outage", "rooms/internal/backlog", "rooms/internal/gamedata", "internal/cluster/rollcall",
 		"rooms/internal/failed", "rooms/internal/compat", "wire", "internal/peer", "internal/state/document", "internal/state/mirror", "internal/state/statesync", "internal/sys/recent",
 		"rooms/internal/maker", "rooms/internal/mistake", "internal/sys/prefetch", "internal/userroom", "internal/reason", otherModules,
@@ -83,7 +83,6 @@ var only = map[string][]string{
 	"rooms/internal/backlog":  {"rooms/internal/deadline", "rooms/internal/stream", "wire", "internal/peer"},
 	"rooms/internal/cooldown": {"internal/sys/recent", "wire"},
 	"rooms/internal/stay":     {"rooms/internal/stream", "wire", "internal/peer"},
-	"rooms/internal/effect":   {"wire", otherModules},
 	"rooms/internal/failed":   {"rooms/internal/commit", "rooms/internal/deadline", otherModules},
 	"rooms/internal/stream":   {"wire", "internal/peer", "internal/reason"},
 	"rooms/internal/mail":     {"rooms", "wire"},

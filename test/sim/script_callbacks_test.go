@@ -166,8 +166,7 @@ func invalidCalls(c cue) map[string]error {
 	}
 }
 
-// A replay matches a handler's effects with those in the journal, so calls that fail must not count as effects.
-func TestScriptedInvalidCallsDoNotDisturbAReplay(t *testing.T) {
+func TestScriptedInvalidCallsLeaveNothingToRecover(t *testing.T) {
 	runDurableScript(t, func(s *script, d rooms.Durability) {
 		const room = "pad/p"
 		own := puppetKind("own", d, nil)

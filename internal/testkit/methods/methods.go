@@ -92,16 +92,16 @@ func Admitting(k rooms.Kind, admit func(context.Context, rooms.Applicant) ([]byt
 	return Routed(k)
 }
 
-// Lead starts a transfer as rooms.Lead of 0.13.0 did, for the tests of hosts that meet one in a rollout or in the store. It
+// Lead starts a transfer as rooms.Lead of 0.13.0 did, for the tests of hosts that meet one in the store. It
 // returns the target's name.
 func Lead(r rooms.Room, to rooms.To, members ...rooms.Member) (string, error) {
 	l, ok := r.(interface {
-		LeadAs013(rooms.To, []rooms.Member) (string, error)
+		StartLead(rooms.To, []rooms.Member) (string, error)
 	})
 	if !ok {
 		return "", errors.New("this Room cannot lead")
 	}
-	return l.LeadAs013(to, members)
+	return l.StartLead(to, members)
 }
 
 func input(h inputter, r rooms.Room, m rooms.Member, data []byte) error {

@@ -81,7 +81,7 @@ type saved struct {
 	RTTs []savedRTT `cbor:"80,keyasint,omitempty"`
 
 	Failed   *failed.Saved `cbor:"92,keyasint,omitempty"`
-	Effects  *savedEffects `cbor:"91,keyasint,omitempty"`
+	Writer   *savedWriter  `cbor:"91,keyasint,omitempty"`
 	Remains  *remains      `cbor:"110,keyasint,omitempty"`
 	TaskKeys task.Keys     `cbor:"93,keyasint,omitempty"`
 

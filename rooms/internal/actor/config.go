@@ -32,7 +32,7 @@ type Config struct {
 	Cooldowns   *cooldown.Table   // from Room.AddCooldown of failed instances; may be nil
 	Rewind      Rewind            // from Room.Rewind of the last failed instance
 	Survived    Survivor          // if set, the room continues after a panic in an action; see survive.go
-	Build       string            // of this program; without it, the journal gets no results and no records of effects
+	Build       string            // of this program; without it, the journal gets no results
 
 	StateVersion uint32  // of Saved's state
 	Lost         *Losses // receives the parts of Saved that this build has no place for; may be nil

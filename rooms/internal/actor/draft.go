@@ -93,8 +93,8 @@ func (d *Draft) Encode(r *Room) ([]byte, CheckpointMark, error) {
 	defer func(own game) { r.game = own }(r.game)
 	r.game = d.game
 	if s := r.recorder(); s != nil { // the draft is no result of r
-		r.effects.results = nil
-		defer func() { r.effects.results = s }()
+		r.journaled.results = nil
+		defer func() { r.journaled.results = s }()
 	}
 	return r.Encode()
 }

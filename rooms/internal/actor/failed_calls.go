@@ -94,7 +94,7 @@ func (f failedPart) keeps(p Poison, d *delivery) (keeps, tried bool) {
 	if !f.fits(len(d.Sent) + len(d.Data)) {
 		return false, false
 	}
-	if r.replaysUnrecorded() {
+	if r.skipsFailed() {
 		skipped := r.skipAsBefore(p)
 		return skipped, skipped
 	}

@@ -53,7 +53,7 @@ const (
 	// Optional entries are stored as an EntryTask for task 0. Its result is
 	// u8 kind | u8 flag | rest data.
 
-	EntryEffects EntryKind = 50 // a piece of the effect.Record of the last event or tick; the flag is set if more follow
+	entryEffects EntryKind = 50 // what the last event has issued; up to 0.14.0, see writerOf
 	EntryRetry   EntryKind = 51 // u64 ID of a failed call; the flag is set if it is discarded, and the ID may then be 0 for all
 	EntryCopied  EntryKind = 52 // u64 incarnation: the preceding entries are an original of that incarnation
 	EntryResult  EntryKind = 53 // a piece of the result of all preceding entries, or nothing; the flag is set if more follow
@@ -72,7 +72,7 @@ var entryNames = [...]string{
 	EntryAlarm: "alarms set", EntryLookup: "lookup", EntryTarget: "target of a transfer",
 	EntryAdmitted: "result of Admit",
 	EntryRTT:      "round trip",
-	EntryEffects:  "effects",
+	entryEffects:  "effects",
 	EntryRetry:    "retry of a failed call",
 	EntryCopied:   "end of an original",
 	EntryResult:   "result",
@@ -91,7 +91,7 @@ func (k EntryKind) String() string {
 }
 
 const (
-	firstOptional    = EntryEffects
+	firstOptional    = entryEffects
 	maxOptionalBytes = rooms.MaxTaskBytes - 2
 )
 

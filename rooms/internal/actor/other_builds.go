@@ -115,8 +115,8 @@ func (r *Room) SavedBy() string {
 	switch {
 	case r.mail != nil:
 		return r.mail.savedBy
-	case r.effects != nil:
-		return r.effects.writer
+	case r.journaled != nil:
+		return r.journaled.writer
 	}
 	return ""
 }

@@ -38,7 +38,7 @@ type Prober interface {
 // Dispatch asks o for all work that is due. Call it after each batch of events:
 // after Entries, and before Urgent.
 func (r *Room) Dispatch(now time.Time, o Outside) {
-	if r.passTo(now) && !(effectPart{r}).holdsWork() {
+	if r.passTo(now) && !(journalPart{r}).holdsWork() {
 		r.eachPart(usedParts, func(p part) { p.dispatch(o) })
 	}
 }

@@ -49,8 +49,8 @@ func (r *Room) eachPart(all bool, f func(part)) {
 	if all || r.dealsWithOutages() {
 		f(outages{r})
 	}
-	if all || r.effects != nil {
-		f(effectPart{r})
+	if all || r.journaled != nil {
+		f(journalPart{r})
 	}
 	if all || r.failed != nil {
 		f(failedPart{r})

@@ -53,8 +53,8 @@ func (r *Room) pardon() {
 		switch {
 		case slices.Contains(all, p.FailedIn(build)):
 			return true
-		case r.effects != nil && !slices.Contains(noted, p): // markSkipped has added it, and names no build
-			return r.effects.writer == build
+		case r.journaled != nil && !slices.Contains(noted, p): // markSkipped has added it, and names no build
+			return r.journaled.writer == build
 		}
 		return !slices.ContainsFunc(all, Poison.namesBuild)
 	}

@@ -218,6 +218,7 @@ func (j *journaled) restart() {
 	}
 	j.known = append(j.known, p)
 	j.stage, _ = j.replayed(false)
+	j.keep() // its first step
 }
 
 func (j *journaled) keep() {
@@ -295,6 +296,7 @@ func TestAnotherBuildGetsANewChanceWithAJournal(t *testing.T) {
 			}
 			j.cfg.Build, broken = c.build, c.build != "fixed"
 			j.stage, _ = j.replayed(false)
+			j.keep()
 			calls = 0
 			for id := range wire.MemberID(8) {
 				if j.reconnect(id + 1); j.Failure() != nil {

@@ -13,7 +13,7 @@ func (r *Room) Prefetch() {
 	prefetch.Value(r.transfers)
 	prefetch.Value(r.admissions)
 	prefetch.Value(r.alarms)
-	prefetch.Value(r.effects)
+	prefetch.Value(r.journaled)
 	prefetch.Value(r.source)
 	prefetch.Slice(r.timers)
 	members := r.order[:min(len(r.order), maxPrefetched)]

@@ -9,6 +9,9 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/result"
 )
 
+// maxCheckedState is the size of the largest state that a replay compares after each write.
+const maxCheckedState = 8 << 10
+
 // resultCheck compares a replay with the results in its journal.
 type resultCheck struct {
 	chain *result.Chain
@@ -25,25 +28,25 @@ func newResultCheck(c *Config) (k resultCheck, err error) {
 	return k, err
 }
 
-// at reports whether a result ends with an entry, and if so, what r has that differs from it. Of a large state, only the
+// at returns what r has that differs from the result that ends with an entry, if there is one. Of a large state, only the
 // last result is compared.
-func (k *resultCheck) at(r *Room, entry uint64) (differs string, isResult bool) {
+func (k *resultCheck) at(r *Room, entry uint64) (differs string) {
 	if len(k.ahead) == 0 || r.from.JournalBase+uint64(k.ahead[0].end) != entry {
-		return "", false
+		return ""
 	}
 	err := k.chain.Apply(k.ahead[0].data)
 	k.ahead = k.ahead[1:]
 	costly := len(k.ahead) > 0 && k.chain.StateBytes() > maxCheckedState
-	if err == nil && !costly && r.effects.diverged == "" {
+	if err == nil && !costly && r.journaled.diverged == "" {
 		differs, err = k.compare(r)
 	}
 	if err != nil {
-		return "a state that cannot be compared: " + err.Error(), true
+		return "a state that cannot be compared: " + err.Error()
 	}
-	return differs, true
+	return differs
 }
 
-// compare compares what the handler decides, apart from its effects and output, which have records.
+// compare compares what the handler decides.
 func (k *resultCheck) compare(r *Room) (differs string, err error) {
 	body, err := k.chain.Body()
 	if err != nil {

@@ -129,7 +129,7 @@ func (r *Room) resumeRecording() error {
 		r.ending = ending{on: true, saved: r.commit.Unjournaled()}
 	}
 	if c.unfit != nil {
-		r.effects.diverge(false, "from its start: the recorded results are unusable: %v", c.unfit)
+		r.journaled.diverge(false, "from its start: the recorded results are unusable: %v", c.unfit)
 	}
 	if c.callbacks {
 		r.log.Warn("pending Durable callbacks dropped: the room's previous host has crashed before it called them")

@@ -24,7 +24,7 @@ func (st *stage) lead(to rooms.To, ids ...wire.MemberID) {
 	for _, id := range ids {
 		who = append(who, st.members[id])
 	}
-	if name, err := st.LeadAs013(to, who); err != nil || name == "" {
+	if name, err := st.StartLead(to, who); err != nil || name == "" {
 		st.t.Fatal(name, err)
 	}
 }
@@ -263,7 +263,7 @@ func TestLeadsThatAreRefused(t *testing.T) {
 		"long data":  {rooms.To{Kind: "match", Join: long}, one},
 		"settings":   {rooms.To{Kind: "match", Configure: make([]byte, transfer.MaxSettings+1)}, one},
 	} {
-		if got, err := lobby.LeadAs013(try.to, try.who); err == nil || lobby.Len() != 1 {
+		if got, err := lobby.StartLead(try.to, try.who); err == nil || lobby.Len() != 1 {
 			t.Errorf("%s: led to %q, %d members left", name, got, lobby.Len())
 		}
 	}
@@ -303,5 +303,23 @@ func TestLeadWaitsForTheStore(t *testing.T) {
 	lobby.saves()
 	if n := len(lobby.orders()); n != 1 {
 		t.Errorf("%d orders once they are", n)
+	}
+}
+
+// A store that may have lost rooms still takes those with a random name. A user's own room has none.
+func TestOnlyARandomTargetIsUnnamed(t *testing.T) {
+	for to, want := range map[*rooms.To]bool{{Kind: "match"}: true, {Kind: "match", Name: "x"}: false, {Kind: "profile"}: false} {
+		s := &script{input: func(r rooms.Room, m rooms.Member, _ []byte) {
+			if err := rooms.Transfer(r, *to, m); err != nil {
+				t.Error(err)
+			}
+		}}
+		j := openJournaled(t, s, func(c *Config) { c.PerUser = func(kind string) bool { return kind == "profile" } })
+		j.Attach(j.now, j.a, peer.Attach{Handle: 1, Member: 1, Generation: 1, User: "ann"})
+		j.input(j.a, 1, 1, 1, "")
+		j.keep()
+		if got := j.requests(j.now).targets; len(got) != 1 || got[0].Unnamed != want {
+			t.Errorf("%+v: asks for %+v, want Unnamed to be %t", *to, got, want)
+		}
 	}
 }

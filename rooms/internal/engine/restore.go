@@ -114,12 +114,11 @@ func (h *Host) loadWithoutFailedCalls(k rooms.Kind, g grant) (*room, error) {
 
 // prepared is a room whose code has not run yet.
 type prepared struct {
-	actor  *actor.Room
-	calls  *callWatch
-	bytes  int    // of its checkpoint
-	writer string // the build that has written its journal; "" if it has none, or that is unknown
-	lost   actor.Losses
-	moved  *movedState // see holdMoved
+	actor *actor.Room
+	calls *callWatch
+	bytes int // of its checkpoint
+	lost  actor.Losses
+	moved *movedState // see holdMoved
 }
 
 // prepare decodes a room's state, without running the room's code.
@@ -141,9 +140,6 @@ func (h *Host) prepare(k rooms.Kind, c snapshot.Claim, from startState, now time
 		Calls: p.calls, PerUser: h.Versions.perUser, Build: h.Supervisor.quarantine.build,
 		WasStored: from.seq > 0, Lost: &p.lost, Builds: h.builds, HidesOutages: h.cfg.Nodes != nil, Pulses: h.cfg.Nodes != nil,
 	}, now)
-	if err == nil {
-		p.writer = p.actor.JournalBuild()
-	}
 	p.moved = h.holdMoved(k, c, from, len(p.lost) > 0)
 	return p, err
 }
@@ -203,7 +199,7 @@ func (h *Host) begin(k rooms.Kind, g grant, p prepared, from startState, now tim
 	}
 	if why := a.Diverged(); why != "" {
 		r.metrics.diverged.Inc()
-		h.Supervisor.replays.report(r.id, p.writer, why)
+		h.Supervisor.replays.report(r.id, a.JournalBuild(), why)
 	}
 	if k.Durability.Journaled() {
 		r.journal.tail = h.appender.NewTail(r.claim, from.journal.Last(), r.box.wake)

@@ -78,7 +78,9 @@ func firstNumber(epoch wire.Epoch) uint64 { return uint64(epoch) << 10 }
 
 // SkipToEpoch makes Number continue as it would in a later epoch. It returns false if the box is past that point.
 func (b *Box) SkipToEpoch(epoch wire.Epoch) bool {
-	b.SkipTo(firstNumber(epoch))
+	if n := firstNumber(epoch); n > b.state.last {
+		b.state.last, b.changed = n, true
+	}
 	return b.state.last == firstNumber(epoch)
 }
 

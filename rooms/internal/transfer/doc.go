@@ -13,7 +13,7 @@
 //   - The host polls the target with a [SeatRequest] until that expects none of
 //     the members any more. Until then, the source redirects any that reconnects.
 //
-// Hosts also finish the leads that 0.13.0 has started or stored. A lead removes its
+// Hosts also finish the leads that releases up to 0.13.0 have stored. A lead removes its
 // members and records a Redirect at once. When that is durable, a SeatRequest reserves
 // seats in the target. The redirect opens when the response is durable too, so that a
 // restore cannot request new seats for members that have already taken theirs.

@@ -47,7 +47,7 @@ type Group struct {
 	Private    bool `cbor:"16,keyasint,omitempty"` // Room is a new one for these members
 
 	search  targetSearch
-	unnamed bool          // the handler has not named Room
+	unnamed bool          // the name of Room is random
 	refused wire.MemberID // for TransferDone, in the event that fails the group
 }
 
@@ -120,8 +120,8 @@ func (g *Group) Result(err error) rooms.TransferResult {
 // NewGroup returns a group of plan's members, which have the given users and claims.
 func (d *Outgoing) NewGroup(plan *Redirect, to rooms.To, users []string, claims [][]byte) (*Group, error) {
 	g := &Group{Room: plan.Room, Find: to.Find, Existing: to.Existing, Labels: plan.Labels, Settings: plan.Settings, Request: d.requestID(plan)}
-	g.Spectators, g.unnamed = to.Spectators, to.Name == ""
-	g.Private = g.unnamed && !to.Find
+	g.Spectators, g.Private = to.Spectators, to.Name == "" && !to.Find
+	g.unnamed = to.Name == "" && !plan.ForOwner
 	copy(g.Request[:], offerPrefix)
 	for i, x := range plan.Members {
 		g.Members = append(g.Members, GroupMember{ID: x.ID, Stay: x.Stay + stay.Slack, User: users[i], Seat: x.Seat, Data: x.Data})
@@ -140,11 +140,11 @@ func (d *Outgoing) NewGroup(plan *Redirect, to rooms.To, users []string, claims 
 	return g, nil
 }
 
-// AddGroup starts g's transfer. Members for which present returns false are still offered, but do not depart.
-func (d *Outgoing) AddGroup(g *Group, id uint64, present func(wire.MemberID) bool) {
+// AddGroup starts g's transfer.
+func (d *Outgoing) AddGroup(g *Group, id uint64) {
 	d.commit.Changed()
 	g.ID, g.search.promise = id, d.commit.Current()
-	d.addGroup(g, present)
+	d.addGroup(g, func(wire.MemberID) bool { return true })
 }
 
 // InTransit reports whether a member waits for the outcome of its group.

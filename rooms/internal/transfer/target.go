@@ -22,7 +22,7 @@ type TargetRequest struct {
 	Room     wire.RoomID       // created if it does not exist; with Find, only if no other room qualifies
 	Find     bool              // look for an open room of Room's kind that has Labels, and seats for Members
 	Existing bool              // never create Room
-	Unnamed  bool              // the handler has not named Room
+	Unnamed  bool              // the name of Room is random
 	Private  bool              // as in Group
 	Probe    bool              // create no room yet, because a crash may still undo the transfer
 	Skip     []wire.RoomID     // rooms that Find must not return

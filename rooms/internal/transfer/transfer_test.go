@@ -166,7 +166,7 @@ func TestGroupHasOneOutcomeAfterARestore(t *testing.T) {
 			t.Fatal(err)
 		}
 		present := func(wire.MemberID) bool { return true }
-		before.out.AddGroup(g, 1, present)
+		before.out.AddGroup(g, 1)
 		before.out.PostponeKick(7, "out")
 		before.out.TargetRequests(func(TargetRequest) { t.Error("a target was requested before the group was durable") })
 
