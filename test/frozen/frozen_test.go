@@ -4,6 +4,7 @@ package frozen
 
 import (
 	"bytes"
+	"database/sql"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -143,6 +144,32 @@ func (d *thawed) useFolder() {
 	store, err := sqlitestore.OpenReadOnly(d.Context(), inspected, sqlitestore.Config{})
 	must(d.T, err)
 	d.checkCrashed(store)
+	if d.release >= 14 {
+		d.checkLogsAreNeeded()
+	}
+}
+
+// checkLogsAreNeeded checks that the hosts' logs have confirmed writes which the database lacks.
+func (d *thawed) checkLogsAreNeeded() {
+	lastEntry := func(keepLogs bool) uint64 {
+		dir := d.TempDir()
+		must(d.T, os.CopyFS(dir, os.DirFS(d.path("data/store"))))
+		if !keepLogs {
+			db, err := sql.Open("sqlite", filepath.Join(dir, sqlitestore.FileName))
+			must(d.T, err)
+			_, err = db.ExecContext(d.Context(), "DELETE FROM _logged; DELETE FROM _log")
+			must(d.T, errors.Join(err, db.Close()))
+		}
+		store, err := sqlitestore.OpenReadOnly(d.Context(), dir, sqlitestore.Config{})
+		must(d.T, err)
+		loaded, err := store.Load(d.Context(), []wire.RoomID{"purse/live"})
+		must(d.T, errors.Join(err, store.Shut()))
+		must(d.T, loaded[0].Err)
+		return loaded[0].Journal.Last()
+	}
+	if with, without := lastEntry(true), lastEntry(false); with <= without {
+		d.Errorf("purse/live has %d entries with the logs, and %d without them", with, without)
+	}
 }
 
 func (d *thawed) startRedis() *storetest.Redis {
@@ -172,6 +199,9 @@ func (d *thawed) fillRedis() {
 	}
 	if out, err := exec.CommandContext(d.Context(), "redis-cli", "-u", d.redis, "eval", keepCopies, "0").Output(); string(out) != "OK\n" {
 		d.Fatalf("%v\n%s", err, out)
+	}
+	if d.release >= 14 && !bytes.Contains(commands, []byte("{limpet}:owner")) {
+		d.Error("the store has no owner")
 	}
 	store, err := redisstore.New(d.redis, redisstore.Config{})
 	must(d.T, err)
