@@ -17,9 +17,9 @@ import (
 	"github.com/limpet-games/limpet/test/harness/cluster"
 )
 
-// rollSpreadReminders takes a Redis Cluster from the release to this build and back, without and with spread_reminders.
+// rollShards takes a Redis Cluster from the release to this build and back.
 // Each host is killed, and the next fires the alarms that it has set.
-func (r release) rollSpreadReminders(t *testing.T) {
+func (r release) rollShards(t *testing.T) {
 	old, next := r.program("tower"), program(t, "test/programs/tower")
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
@@ -35,12 +35,10 @@ func (r release) rollSpreadReminders(t *testing.T) {
 	for _, s := range shards {
 		must(s.Client.ConfigSet(ctx, "appendonly", "yes").Err())
 	}
-	const spread = "&spread_reminders=true"
-	steps := []struct{ program, query string }{{next, ""}, {old, ""}, {next, spread}, {old, spread}, {next, spread}}
 	var logs []string
-	for i, step := range steps {
+	for i, roomd := range []string{old, next, old} {
 		dir := t.TempDir()
-		cl, err := cluster.Start(ctx, cluster.Config{Dir: dir, Roomd: step.program, Hosts: 1, NoRedis: true, RedisURL: shards.URL() + step.query})
+		cl, err := cluster.Start(ctx, cluster.Config{Dir: dir, Roomd: roomd, Hosts: 1, NoRedis: true, RedisURL: shards.URL()})
 		must(err)
 		t.Cleanup(func() { _ = cl.Stop() })
 		logs = append(logs, filepath.Join(dir, cl.Hosts[0].Name+".log"))

@@ -15,8 +15,8 @@ import (
 	"github.com/limpet-games/limpet/test/harness/cluster"
 )
 
-// shareSQLite replaces a host of the release, which has spooled writes, with one of this build, and goes back: after a crash, and
-// in place. At last it goes back from a host that writes a log. Journaled rooms lose nothing.
+// shareSQLite replaces a host of the release with one of this build, and goes back: after a crash, and in place. Each has
+// writes in its log then. Journaled rooms lose nothing.
 func (r release) shareSQLite(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
@@ -42,29 +42,23 @@ func (r release) shareSQLite(t *testing.T) {
 		host.Signal(syscall.SIGKILL)
 		startAgain(ctx, t, host)
 	}
-	awaitRoomsIn := func(table string) {
-		wait.Until(t, "rooms in "+table, func() bool {
-			var n int
-			return db.QueryRowContext(ctx, "SELECT count(*) FROM "+table).Scan(&n) == nil && n >= 20
+	var log int64 // of the last host
+	awaitNewLog := func() {
+		wait.Until(t, "rooms in a new log", func() bool {
+			const query = "SELECT key >> 32 AS log FROM _logged WHERE log != ? GROUP BY log HAVING count(*) >= 20"
+			return db.QueryRowContext(ctx, query, log).Scan(&log) == nil
 		})
 	}
 	replace := func(with string, restart func()) {
+		awaitNewLog()
 		install(t, with, roomd)
 		restart()
 		met(ctx, t, cl)
 	}
 	for _, restart := range []func(){crash, inPlace} {
-		awaitRoomsIn("spooled")
 		replace(program(t, "test/programs/roomd"), restart)
-		awaitRoomsIn("room WHERE seq > 0 AND name NOT IN (SELECT name FROM spooled)")
 		replace(r.roomd, restart)
 	}
-	replace(program(t, "test/programs/roomd"), inPlace)
-	if _, err := db.ExecContext(ctx, "UPDATE lease SET seen = seen - 3600000 WHERE NOT logs"); err != nil { // an hour later
-		t.Fatal(err)
-	}
-	awaitRoomsIn("_logged")
-	replace(r.roomd, inPlace)
 	if c.finish(ctx, t); c.rec.rewinds > 0 {
 		t.Errorf("rooms were rolled back: %s", c.rec.summary())
 	}

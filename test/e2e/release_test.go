@@ -20,7 +20,6 @@ import (
 	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 	"github.com/limpet-games/limpet/test/harness/load"
-	"github.com/limpet-games/limpet/wire"
 )
 
 // release is a tree of the repository, with programs that it has.
@@ -154,11 +153,6 @@ func (r release) keepsFrames(t *testing.T) {
 		}
 	}
 	for _, b := range before {
-		minor, hasMinor := b.Value["minor"].(float64)
-		isOfOlderPeer := (hasMinor && minor < wire.MinMinor) || b.Value["supported"] == 0.0
-		if isOfOlderPeer || b.Frame == "list" || b.Frame == "rooms" { // see the changelog
-			continue
-		}
 		if !slices.ContainsFunc(now, func(n example) bool {
 			for field, v := range b.Value {
 				if !reflect.DeepEqual(n.Value[field], v) {
@@ -193,7 +187,7 @@ func TestRelease(t *testing.T) {
 	t.Run("messages", func(t *testing.T) { t.Parallel(); last.rollMessages(t) })
 	t.Run("transfers", func(t *testing.T) { t.Parallel(); last.transfersBeside(t) })
 	t.Run("spectators and alarms", func(t *testing.T) { t.Parallel(); last.rollTower(t) })
-	t.Run("spread reminders", func(t *testing.T) { t.Parallel(); last.rollSpreadReminders(t) })
+	t.Run("Redis Cluster", func(t *testing.T) { t.Parallel(); last.rollShards(t) })
 }
 
 // roll rolls a cluster of the last release to this build, and back, under players of both:

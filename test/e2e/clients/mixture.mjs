@@ -8,10 +8,6 @@ import { pathToFileURL } from 'node:url'
 const { WebSocket } = createRequire(new URL('../../../web/test/package.json', import.meta.url))('ws')
 const [oldClient, oldGateway, newClient, newGateway] = process.argv.slice(2)
 
-// The client of 0.13 takes Node's storages for a tab's, and reading localStorage prints a warning.
-delete globalThis.localStorage
-delete globalThis.sessionStorage
-
 /** A player, with all that its client tells. */
 async function enter (name, path, url) {
   const { connect } = await import(pathToFileURL(path).href)

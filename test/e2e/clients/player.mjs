@@ -6,10 +6,6 @@ import { pathToFileURL } from 'node:url'
 const [path, name, ...urls] = process.argv.slice(2)
 const { connect } = await import(pathToFileURL(path).href)
 
-// The client of 0.13 takes Node's storages for a tab's, and reading localStorage prints a warning.
-delete globalThis.localStorage
-delete globalThis.sessionStorage
-
 const client = connect(urls)
 const room = await client.join('ledger', name)
 const told = { sent: 0, left: '', closed: '', skipped: 0, failed: 0, gaps: 0 }
