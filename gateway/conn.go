@@ -20,7 +20,6 @@ type conn struct {
 
 	mu      sync.Mutex
 	state   connState     // guarded by mu
-	minor   uint8         // of the protocol; static once greeted is set
 	greeted atomic.Uint32 // time of the hello, in seconds since Gateway.start plus 1, or 0
 	index   int32         // in connTable.open; guarded by connTable.mu
 
@@ -117,9 +116,6 @@ func (c *conn) Closed() {
 
 // Identity implements routing.Player.
 func (c *conn) Identity() (user string, claims []byte) { return c.id.User, c.id.Claims }
-
-// Minor implements routing.Player.
-func (c *conn) Minor() uint8 { return c.minor }
 
 // MayBeIn implements routing.Player.
 func (c *conn) MayBeIn(room wire.RoomID) bool { return c.id.mayBeIn(room.Kind(), room.Name()) == nil }

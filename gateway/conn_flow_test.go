@@ -73,7 +73,7 @@ func newRider(t testing.TB, rtt time.Duration, out output) *rider {
 	ws, _, err := d.Dial(n.url, nil)
 	must(t, err)
 	p.player = &player{t, ws}
-	p.player.send(wire.Hello{Minor: 3, Instance: wire.Instance{1}})
+	p.player.send(wire.Hello{Minor: wire.Minor, Instance: wire.Instance{1}})
 	p.player.next(wire.TypeWelcome)
 	_, p.room = p.player.joinShared(h)
 	p.shows, p.heardAt = time.Now(), time.Now()

@@ -30,7 +30,7 @@ func (c *conn) answerHello(hello []byte) error {
 	if err != nil {
 		return badFrame(err)
 	}
-	c.Instance, c.minor, c.agent = f.Instance, min(f.Minor, wire.Minor), unique.Make(f.Agent)
+	c.Instance, c.agent = f.Instance, unique.Make(f.Agent)
 	if f.Minor < wire.MinMinor {
 		e := wire.Refuse(wire.CloseBadVersion, fmt.Sprintf("update the game: its client speaks protocol minor version %d, and this server needs %d or later",
 			f.Minor, wire.MinMinor))
@@ -65,7 +65,7 @@ func (c *conn) answerHello(hello []byte) error {
 		return socket.CloseWith(wire.CloseNotYet, accountChanged)
 	}
 	welcome := wire.Welcome{
-		Minor: c.minor, Supported: wire.Minor, Heartbeat: uint32(c.g.limits.Heartbeat.Milliseconds()),
+		Minor: wire.Minor, Supported: wire.Minor, Heartbeat: uint32(c.g.limits.Heartbeat.Milliseconds()),
 		InputLimit: inputLimit, Gateway: c.g.cfg.Name,
 		FrameRate: uint32(c.g.limits.Frames), ByteRate: uint32(c.g.limits.Bytes),
 	}

@@ -78,18 +78,6 @@ func (p *player) joinShared(h *fakeHost) (wire.Joined, attachment) {
 	return j, a
 }
 
-func TestRoomsLearnTheMinorVersionOfAClient(t *testing.T) {
-	protocolTest(t, func(t testing.TB) {
-		n, h := start(t), startHost(t, "h#1")
-		n.dir.put(h.at(room, 10))
-		for _, minor := range []uint8{wire.MinorMoves - 1, wire.Minor} {
-			if _, a := n.speak(minor).joinShared(h); a.Minor != minor {
-				t.Errorf("the room is told %d, want %d", a.Minor, minor)
-			}
-		}
-	})
-}
-
 func TestStateFollowsItsMember(t *testing.T) {
 	protocolTest(t, func(t testing.TB) {
 		n, h := start(t), startHost(t, "h#1")

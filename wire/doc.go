@@ -19,11 +19,8 @@ const Subprotocol = "limpet.v1"
 // use the lower one.
 const Minor = 6
 
-// MinorMoves is the minor version from which clients understand moves in the deltas of lists.
-const MinorMoves = 6
-
 // MinMinor is the lowest minor protocol version that gateways accept in a hello.
-const MinMinor = 3
+const MinMinor = 6
 
 // Limits of the client protocol, in bytes.
 const (

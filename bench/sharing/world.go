@@ -111,7 +111,6 @@ func shadow(view any) (*statesync.Shadow, error) {
 		return nil, err
 	}
 	s := statesync.NewShadow(p, nil)
-	s.AllowMoves(true)
 	return s, nil
 }
 

@@ -18,8 +18,7 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// Kind selects a frame. This package owns the link kinds 0x40 to 0x5f. Nodes of 0.13.0 have other uses for 0x48,
-// 0x49, 0x58 and 0x59.
+// Kind selects a frame. This package owns the link kinds 0x40 to 0x5f.
 type Kind = uint8
 
 // From gateways to hosts.
@@ -103,7 +102,6 @@ type Attach struct {
 	// Silence is the time since the gateway got the room's last message of At's epoch, or 0 if that is unknown. A rewound
 	// room learns from it how far members had seen it run.
 	Silence time.Duration
-	Minor   uint8 // the minor version of the protocol that the client speaks, or 0 if the gateway does not say
 }
 
 // ConfirmResume is the text sent with CodeBusy if another connection has resumed since a tentative resume's token was
@@ -151,7 +149,7 @@ func (f Attach) Append(b []byte) []byte {
 	b = wire.AppendStr8(b, f.User)
 	b = wire.AppendBytes16(b, f.Data)
 	// Except for State, an optional field is present if it or a later one is set.
-	hasSilence := f.Silence >= time.Microsecond || f.Minor != 0
+	hasSilence := f.Silence >= time.Microsecond
 	hasSeat := f.Seat != 0 || hasSilence
 	hasSent := f.Sent.Known() || hasSeat
 	hasTokenEpoch := f.TokenEpoch != 0 || hasSent
@@ -183,9 +181,6 @@ func (f Attach) Append(b []byte) []byte {
 	}
 	if hasSilence {
 		b = be.AppendUint32(b, uint32(min(f.Silence.Microseconds(), math.MaxUint32)))
-	}
-	if f.Minor != 0 {
-		b = append(b, f.Minor)
 	}
 	return b
 }
@@ -234,9 +229,7 @@ func DecodeAttach(p []byte) (Attach, error) {
 		if r.Err() == nil && r.Len() > 0 {
 			f.Silence = time.Duration(r.U32("silence")) * time.Microsecond
 		}
-		if r.Err() == nil && r.Len() > 0 {
-			f.Minor = r.U8("minor")
-		}
+		// Gateways of 0.14.0 add a byte, which their hosts read as the minor version of the client.
 	}
 	return f, named(&r, "attach")
 }

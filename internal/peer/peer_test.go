@@ -326,7 +326,7 @@ func TestAttachWithState(t *testing.T) {
 	}
 }
 
-// Gateways of 0.13.0 read two flags after the facts, for requests and for view times.
+// Two bytes after the facts have no meaning, but place the flag of HasDeparted.
 func TestWhatHostsCanDo(t *testing.T) {
 	with := facts
 	with.Shares = true

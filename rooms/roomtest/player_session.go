@@ -19,7 +19,7 @@ func (p *Player) attach(why peer.Why) {
 	p.conn, p.asking, p.err = p.gateway(), true, nil
 	a := peer.Attach{
 		Handle: p.conn.handle, Member: p.id, Generation: p.gen, Instance: p.instance, Why: why,
-		At: p.at, Room: p.rt.id(), User: p.user, Data: p.data, Claims: p.claims, Sent: peer.MarkInput(p.sent), Minor: wire.Minor,
+		At: p.at, Room: p.rt.id(), User: p.user, Data: p.data, Claims: p.claims, Sent: peer.MarkInput(p.sent),
 	}
 	if why != peer.WhyJoin {
 		a.Incarnation = p.rt.incarnation

@@ -54,7 +54,7 @@ func (c *joinCall) attempt(gateway *node, flags wire.JoinFlags) *joinLine {
 		return l
 	}
 	l.ws = ws
-	hello := wire.Hello{Minor: 4, Instance: c.instance, Token: playerToken(c.player.name), Agent: clientversion.Agent("sim", clientversion.Tool)}
+	hello := wire.Hello{Minor: wire.Minor, Instance: c.instance, Token: playerToken(c.player.name), Agent: clientversion.Agent("sim", clientversion.Tool)}
 	l.send(hello.Append(nil))
 	l.send(wire.JoinKey{ID: c.key.ID, Flags: c.key.Flags | flags}.Append(slices.Clone(c.frame)))
 	go l.read()

@@ -16,8 +16,8 @@ export function showClients(gateways) {
     if (version) counts.set(version, (counts.get(version) ?? 0) + n);
     total += n;
   };
-  for (const { clients, connections } of gateways) {
-    for (const [version, n] of Object.entries(clients?.versions ?? { [NONE]: connections })) add(version, n); // 0.10.0 has no versions
+  for (const { clients } of gateways) {
+    for (const [version, n] of Object.entries(clients?.versions ?? {})) add(version, n);
     add(clients?.current, 0);
     add(clients?.minimum, 0);
   }

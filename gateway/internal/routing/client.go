@@ -31,8 +31,6 @@ type Player interface {
 	socket.Handler
 	// Identity returns the user's name and the claims of her token.
 	Identity() (user string, claims []byte)
-	// Minor returns the minor version of the protocol that her client speaks.
-	Minor() uint8
 	// MayBeIn reports whether her own token allows a room.
 	MayBeIn(room wire.RoomID) bool
 	// IssueToken completes and signs the resume token of a membership with the given join data.

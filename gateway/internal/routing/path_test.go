@@ -148,7 +148,6 @@ func (*player) Ending(error)                                          {}
 func (*player) Closed()                                               {}
 func (*player) Describe(*zerolog.Event)                               {}
 func (*player) Identity() (string, []byte)                            { return "", nil }
-func (*player) Minor() uint8                                          { return wire.Minor }
 func (*player) MayBeIn(wire.RoomID) bool                              { return true }
 func (*player) IssueToken(resumetoken.Token, string) []byte           { return nil }
 func (*player) Note(history.What, wire.RoomID, wire.MemberID, string) {}

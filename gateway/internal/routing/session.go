@@ -126,7 +126,7 @@ func (s *session) attachLocked(why peer.Why) peer.Attach {
 		Handle: s.route.handle, Member: s.member, Generation: s.generation, Instance: s.conn.Instance,
 		Why: why, Incarnation: s.incarnation, At: s.at, Room: s.route.room,
 		User: user, Data: []byte(s.data), Claims: claims, State: s.syncedLocked(),
-		Conn: s.conn.Number, Sent: s.sent, Silence: s.silenceLocked(why), Minor: s.conn.player().Minor(),
+		Conn: s.conn.Number, Sent: s.sent, Silence: s.silenceLocked(why),
 	}
 	if s.departed {
 		a.TokenEpoch = departedEpoch

@@ -77,7 +77,6 @@ func (*examples) Connected(uint64) bool          { return true }
 // life records what member 1 takes as do changes the state, step by step.
 func life[T any](e *examples, name string, state *T, eye func() Eye, do ...func()) {
 	s, c, m := NewShadow(planOf[T](e.t), e), Client{}, Member{ID: 1}
-	s.AllowMoves(true)
 	x := example{Name: name}
 	for _, do := range append([]func(){func() {}}, do...) {
 		do()

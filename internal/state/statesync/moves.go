@@ -10,16 +10,13 @@ import (
 
 // mover holds what the tables of a shadow share for encoding moves.
 type mover struct {
-	allowed bool
+	off bool // in tests, for comparison
 	// unsent is by how many bytes the deltas since the last call of growth may grow a full state, beyond their own length.
 	unsent int
 
 	blocks []block // scratch
 	buf    []byte  // scratch
 }
-
-// AllowMoves sets whether the following deltas may have moves, which clients understand from wire.MinorMoves on.
-func (s *Shadow) AllowMoves(allowed bool) { s.mover.allowed = allowed }
 
 // growth returns how much a delta that has just been encoded may grow a full state.
 func (m *mover) growth(delta int) int {
@@ -43,7 +40,7 @@ const (
 )
 
 // worthTrying reports whether a delta of the given size is long enough to search a list of n rows for moves.
-func (m *mover) worthTrying(size, n int) bool { return m.allowed && size >= max(minMoved, n/8) }
+func (m *mover) worthTrying(size, n int) bool { return !m.off && size >= max(minMoved, n/8) }
 
 // aligner finds the blocks of a list.
 type aligner struct {

@@ -79,7 +79,7 @@ func TestMovesChangeNothing(t *testing.T) {
 		v.Rooms[1], v.Mine[1] = slices.Clone(v.Lines), slices.Clone(v.Lines)
 		p := planOfValue(t, v)
 		s, plain, got := NewShadow(p, nil), NewShadow(p, nil), &viewer{Member: Member{ID: 1}}
-		s.AllowMoves(true)
+		plain.mover.off = true
 		for step := range 40 {
 			v.Numbers, v.Lines, v.Keyed = edit(rng, v.Numbers, number), edit(rng, v.Lines, line), edit(rng, v.Keyed, keyed)
 			v.Rooms[1], v.Mine[1] = edit(rng, v.Rooms[1], line), edit(rng, v.Mine[1], line)
@@ -120,7 +120,6 @@ func TestLongListsSendWhatHasChanged(t *testing.T) {
 			Keyed []keyedLine
 		}
 		s, c := NewShadow(planOfValue(t, &v), nil), &viewer{}
-		s.AllowMoves(true)
 		ids := make([]int, n+10)
 		for i := range ids {
 			ids[i] = i
@@ -148,7 +147,6 @@ func TestMovesKeepToTheSizeLimit(t *testing.T) {
 	long := strings.Repeat("x", MaxAll*2/3)
 	v.Rows[99].Text = long
 	s := NewShadow(planOfValue(t, v), nil)
-	s.AllowMoves(true)
 	compare(t, s, v)
 	v.Rows = append(v.Rows[2:], logLine{}, logLine{Text: long, N: 1})
 	if compare(t, s, v); len(s.Whole()) > MaxAll {

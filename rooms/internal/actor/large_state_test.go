@@ -10,7 +10,6 @@ import (
 	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/result"
-	"github.com/limpet-games/limpet/wire"
 )
 
 // estate is a game with a large state, of which a tick changes little.
@@ -98,7 +97,7 @@ func openEstate(t testing.TB, e *estate, d rooms.Durability) (r *Room, next func
 		t.Fatal(err)
 	}
 	r.Saved(start, mark)
-	r.Attach(start, &nullPort{handle: 1}, peer.Attach{Member: 1, Generation: 1, Minor: wire.Minor})
+	r.Attach(start, &nullPort{handle: 1}, peer.Attach{Member: 1, Generation: 1})
 	now := start
 	next = func() (sent, stored int) {
 		before := r.SyncStats().Bytes
@@ -160,21 +159,12 @@ func TestChangesAreFoundOnce(t *testing.T) {
 	wantSaved(0)
 }
 
-func TestScrollingCostsLittleUnlessAClientIsOlder(t *testing.T) {
-	r, next := openEstate(t, scrollingRows(), rooms.Journal())
-	want := func(when string, small bool) {
-		t.Helper()
-		next() // has the full state for a newcomer
-		if sent, stored := next(); (sent < 1000) != small || stored > 1000 {
-			t.Errorf("%s: a tick sends %d bytes, and stores %d", when, sent, stored)
-		}
+func TestScrollingCostsLittle(t *testing.T) {
+	_, next := openEstate(t, scrollingRows(), rooms.Journal())
+	next() // has the full state for a newcomer
+	if sent, stored := next(); sent > 1000 || stored > 1000 {
+		t.Errorf("a tick sends %d bytes, and stores %d", sent, stored)
 	}
-	want("alone", true)
-	old := &nullPort{handle: 2}
-	r.Attach(r.now, old, peer.Attach{Member: 2, Generation: 1, Minor: wire.MinorMoves - 1})
-	want("with an older client", false)
-	r.PortDown(r.now, old)
-	want("after it has gone", true)
 }
 
 // BenchmarkLargeState measures a tick that changes 10 of 5,000 rows, without and with a journal.

@@ -23,7 +23,6 @@ type member struct {
 	slot     int32  // index in port.members
 	unacked  bool   // queued in acks.dirty
 	gone     bool
-	minor    uint8 // of the protocol of its current or last connection
 	room     *Room
 	instance wire.Instance
 	joined   wire.Seq    // the room's sequence when it joined

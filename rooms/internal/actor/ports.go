@@ -45,7 +45,7 @@ func (r *Room) bind(m *member, p Port) {
 	q := r.ownPort(p)
 	m.port, m.slot = q, int32(len(q.members))
 	q.members = append(q.members, m)
-	q.viewers.Add(m, m.minor)
+	q.viewers.Add(m)
 }
 
 // discards reports whether q is a discardPort.

@@ -18,7 +18,6 @@ func (s *Sync) compareState() bool {
 		s.shadow = statesync.NewShadow(s.plan, s.room)
 		s.shadow.OnScan(s.room.Scanned)
 	}
-	s.shadow.AllowMoves(s.allReadMoves())
 	s.shadow.SetTime(s.room.Wall(), s.hurried)
 	s.stale, s.hasOutput, s.hurried, s.faults.crowded = false, false, false, nil
 	if s.failure = s.room.CallReadOnly(s.compareFunc); s.failure != nil {

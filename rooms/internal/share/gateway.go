@@ -25,9 +25,8 @@ type view struct {
 	member rooms.Member
 	eye    statesync.Eye
 	gen    wire.Generation
-	minor  uint8 // of the protocol
-	owed   bool  // it needs a full state
-	served bool  // it is selected for the full state being sent
+	owed   bool // it needs a full state
+	served bool // it is selected for the full state being sent
 	ownFaults
 }
 
@@ -55,21 +54,6 @@ func (s *Sync) viewers() (n int) {
 	return n
 }
 
-// allReadMoves reports whether all who get the next delta understand moves. Of future spectators that is unknown.
-func (s *Sync) allReadMoves() bool {
-	if s.recorder != nil && s.recorder.Records() {
-		return false
-	}
-	for _, g := range s.gateways {
-		for i := range g.views {
-			if g.views[i].minor < wire.MinorMoves {
-				return false
-			}
-		}
-	}
-	return !slices.ContainsFunc(s.detached, func(c detachedConn) bool { return c.view.minor < wire.MinorMoves })
-}
-
 // EndBatch is called when a batch's output is complete.
 func (s *Sync) EndBatch() {
 	for _, g := range s.gateways {
@@ -84,10 +68,10 @@ func (g *Gateway) Close() {
 	}
 }
 
-// Add adds a viewer in the next slot, whose client speaks the given minor version. It gets nothing useful until Owe is called.
-func (g *Gateway) Add(m rooms.Member, minor uint8) {
+// Add adds a viewer in the next slot. It gets nothing useful until Owe is called.
+func (g *Gateway) Add(m rooms.Member) {
 	if g != nil {
-		g.views = append(g.views, view{Member: statesync.Member{ID: uint64(m.ID())}, member: m, minor: minor})
+		g.views = append(g.views, view{Member: statesync.Member{ID: uint64(m.ID())}, member: m})
 	}
 }
 

@@ -82,7 +82,7 @@ func (h *table) join(g *Gateway, bag string) {
 	h.shown.Guests++
 	id := rooms.MemberID(h.shown.Guests)
 	h.shown.Bags[id] = bag
-	g.Add(player{id: id}, wire.Minor)
+	g.Add(player{id: id})
 	g.Owe(len(g.views)-1, 1)
 	h.Invalidate()
 }

@@ -22,11 +22,8 @@ func (m *Member) take(a *peer.Attach, restored bool) Decision {
 // isOtherAttempt reports whether a join may come from another connection than the
 // one that got m. Otherwise its gateway has only sent it again.
 func (m *Member) isOtherAttempt(a *peer.Attach) bool {
-	return a.Why == peer.WhyJoin && (mayBeRepeated(a) || m.Elsewhere)
+	return a.Why == peer.WhyJoin && (a.Seat.Has(peer.SeatRepeated) || m.Elsewhere)
 }
-
-// mayBeRepeated allows for clients of minor 4, which repeat a creation without saying so.
-func mayBeRepeated(a *peer.Attach) bool { return a.Seat.Has(peer.SeatRepeated) || a.Creates }
 
 // repeat decides between two attempts of a join. answered is set if the client is
 // known to have a response.
@@ -35,7 +32,7 @@ func mayBeRepeated(a *peer.Attach) bool { return a.Seat.Has(peer.SeatRepeated) |
 // gets m may still be such a one. Then the client's live connection is closed, and
 // it resumes or joins again.
 func (m *Member) repeat(a *peer.Attach, answered bool) Decision {
-	overtaken := m.Elsewhere && !mayBeRepeated(a)
+	overtaken := m.Elsewhere && !a.Seat.Has(peer.SeatRepeated)
 	if a.Instance != m.Instance || answered || overtaken {
 		return m.refuse(a)
 	}
