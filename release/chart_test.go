@@ -200,7 +200,7 @@ func TestAdapterMakesTheMetric(t *testing.T) {
 }
 
 func TestDownloadsAndUploadsPassTheProxy(t *testing.T) {
-	const values = "image: a\nsecret: {existing: b}\ningress: {host: game.example, tlsSecret: c}\nroute: {host: game.example, parentRefs: [{name: d}]"
+	const values = "image: a\nsecret: {existing: b}\ngateways: {trustedProxies: 10.0.0.0/8}\ningress: {host: game.example, tlsSecret: c}\nroute: {host: game.example, parentRefs: [{name: d}]"
 	for more, timeouts := range map[string]bool{"}": true, ", timeouts: null}": false} {
 		files, err := render(load(t), valuesOf(t, values+more))
 		if err != nil {

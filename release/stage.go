@@ -2,6 +2,7 @@ package main
 
 import (
 	"debug/buildinfo"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -27,23 +28,23 @@ func (r release) stage(system, arch, dir string) (string, error) {
 	return top, pack.Copy(r.Release, top, "", shipped...)
 }
 
-// build compiles the three programs with the Go version that go.mod names, and no setting of this machine. It
+// build compiles the three programs with the toolchain that go.mod names, and no setting of this machine. It
 // writes their notices next to dir.
 func (r release) build(system, arch, dir string) error {
 	mod, err := os.ReadFile(filepath.Join(r.Dir, "go.mod"))
 	if err != nil {
 		return err
 	}
-	version := regexp.MustCompile(`(?m)^go (\S+)$`).FindSubmatch(mod)
-	if version == nil {
-		return fmt.Errorf("go.mod names no Go version")
+	toolchain, err := toolchainOf(mod)
+	if err != nil {
+		return err
 	}
 	if dir, err = filepath.Abs(dir); err != nil {
 		return err
 	}
 	cmd := exec.Command("go", append([]string{"build", "-trimpath", "-buildvcs=true", "-ldflags=-s -w", "-o", dir + "/"}, programs...)...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = r.Dir, os.Stderr, os.Stderr
-	cmd.Env = append(os.Environ(), "GOTOOLCHAIN=go"+string(version[1]), "GOFLAGS=", "GOEXPERIMENT=", "GOWORK=off",
+	cmd.Env = append(os.Environ(), "GOTOOLCHAIN="+toolchain, "GOFLAGS=", "GOEXPERIMENT=", "GOWORK=off",
 		"CGO_ENABLED=0", "GOAMD64=v1", "GOARM64=v8.0", "GOOS="+system, "GOARCH="+arch)
 	if err := cmd.Run(); err != nil {
 		return err
@@ -59,6 +60,17 @@ func (r release) build(system, arch, dir string) error {
 		return r.check(filepath.Join(dir, "roomd.exe"))
 	}
 	return r.check(filepath.Join(dir, "roomd"))
+}
+
+// toolchainOf returns the toolchain of a go.mod. Its go line is only the oldest version that may compile the module, which
+// lacks later security fixes. The go command omits the toolchain line if both are the same.
+func toolchainOf(mod []byte) (string, error) {
+	for _, pattern := range []string{`(?m)^toolchain go(\S+)`, `(?m)^go (\S+)`} {
+		if version := regexp.MustCompile(pattern).FindSubmatch(mod); version != nil {
+			return "go" + string(version[1]), nil
+		}
+	}
+	return "", errors.New("go.mod names no Go version")
 }
 
 // check holds a program to knowing its commit, by which operators tell builds apart. Go doesn't find it in a
