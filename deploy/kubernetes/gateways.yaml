@@ -75,6 +75,11 @@ spec:
           lifecycle:
             preStop: # wait for load balancers to stop routing here; needs Kubernetes 1.30 or newer
               sleep: { seconds: 5 }
+          readinessProbe:
+            httpGet: { path: /readyz, port: ops }
+            periodSeconds: 2
+            timeoutSeconds: 2
+          # Only a process that hangs is restarted. One that awaits the store or a rehearsal responds to /healthz, and is not ready.
           startupProbe:
             httpGet: { path: /healthz, port: ops }
             periodSeconds: 1
@@ -84,10 +89,6 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 3
             failureThreshold: 6
-          readinessProbe:
-            httpGet: { path: /readyz, port: ops }
-            periodSeconds: 2
-            timeoutSeconds: 2
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

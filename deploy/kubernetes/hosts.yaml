@@ -72,21 +72,21 @@ spec:
             - { name: gossip-udp, containerPort: 7400, protocol: UDP }
             - { name: link, containerPort: 7401 }
             - { name: ops, containerPort: 7402 }
-          # A command, so that kubectl describe shows why a build is refused. A rehearsal or a refusal must not restart the pod.
-          startupProbe:
+          # A command, so that kubectl describe shows what the host awaits, or why its build is refused.
+          readinessProbe:
             exec: { command: [/usr/local/bin/limpet, ready, "http://127.0.0.1:7402"] }
-            periodSeconds: 2
+            periodSeconds: 5
             timeoutSeconds: 5
-            failureThreshold: 1000000
+          # Only a process that hangs is restarted. One that awaits the store or a rehearsal responds to /healthz, and is not ready.
+          startupProbe:
+            httpGet: { path: /healthz, port: ops }
+            periodSeconds: 1
+            failureThreshold: 60
           livenessProbe:
             httpGet: { path: /healthz, port: ops }
             periodSeconds: 5
             timeoutSeconds: 3
             failureThreshold: 6
-          readinessProbe:
-            httpGet: { path: /readyz, port: ops }
-            periodSeconds: 2
-            timeoutSeconds: 2
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -173,15 +173,16 @@ envFrom:
 {{- with .Values.imagePullPolicy -}}
 imagePullPolicy: {{ . }}
 {{ end -}}
+# Only a process that hangs is restarted. One that awaits the store or a rehearsal responds to /healthz, and is not ready.
+startupProbe:
+  httpGet: { path: /healthz, port: ops }
+  periodSeconds: 1
+  failureThreshold: 60
 livenessProbe:
   httpGet: { path: /healthz, port: ops }
   periodSeconds: 5
   timeoutSeconds: 3
   failureThreshold: 6
-readinessProbe:
-  httpGet: { path: /readyz, port: ops }
-  periodSeconds: 2
-  timeoutSeconds: 2
 securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true

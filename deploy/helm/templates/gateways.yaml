@@ -37,10 +37,10 @@ spec:
           lifecycle:
             preStop: # wait for load balancers to stop routing here; needs Kubernetes 1.30 or newer
               sleep: { seconds: 5 }
-          startupProbe:
-            httpGet: { path: /healthz, port: ops }
-            periodSeconds: 1
-            failureThreshold: 60
+          readinessProbe:
+            httpGet: { path: /readyz, port: ops }
+            periodSeconds: 2
+            timeoutSeconds: 2
           {{- include "limpet.container" . | nindent 10 }}
           resources:
             {{- toYaml .Values.gateways.resources | nindent 12 }}

@@ -33,12 +33,11 @@ spec:
             - { name: gossip-udp, containerPort: 7400, protocol: UDP }
             - { name: link, containerPort: 7401 }
             - { name: ops, containerPort: 7402 }
-          # A command, so that kubectl describe shows why a build is refused. A rehearsal or a refusal must not restart the pod.
-          startupProbe:
+          # A command, so that kubectl describe shows what the host awaits, or why its build is refused.
+          readinessProbe:
             exec: { command: [/usr/local/bin/limpet, ready, "http://127.0.0.1:7402"] }
-            periodSeconds: 2
+            periodSeconds: 5
             timeoutSeconds: 5
-            failureThreshold: 1000000
           {{- include "limpet.container" . | nindent 10 }}
           resources:
             {{- $resources := deepCopy (.Values.hosts.resources | default dict) }}
