@@ -277,7 +277,6 @@ func sampled(log zerolog.Logger) zerolog.Logger {
 // strangers maps substrings of log lines about peers from outside this cluster to the reason for rejecting them.
 var strangers = []struct{ mark, reason string }{
 	{"unacceptable label", "label"},
-	{"label header", "label"},
 	{"no installed keys could decrypt", "key"},
 	{"Decrypt packet failed", "key"},
 	{"not encrypted", "key"},
@@ -296,12 +295,13 @@ var gossipLevels = []struct {
 	{[]byte("[ERR]"), zerolog.WarnLevel},
 }
 
-// expected holds substrings of the warnings that shutdowns, restarts and handovers cause.
+// expected holds substrings of the warnings that shutdowns, restarts, handovers and slow peers cause.
 var expected = [][]byte{
-	[]byte("use of closed network connection"), // this process is shutting down
-	[]byte("Refuting an alive message"),        // other nodes still gossip about the state before a handover
-	[]byte("Got ping for unexpected node"),     // they still probe the previous process at this address
-	[]byte("Failed fallback TCP ping: EOF"),    // the other end of that
+	[]byte("use of closed network connection"),  // this process is shutting down
+	[]byte("Refuting an alive message"),         // other nodes still gossip about the state before a handover
+	[]byte("Got ping for unexpected node"),      // they still probe the previous process at this address
+	[]byte("Failed fallback TCP ping: EOF"),     // the other end of that
+	[]byte(`stream with unacceptable label ""`), // a slow peer has closed its connection before it wrote anything
 }
 
 // Write handles one line of the form "date time [LEVEL] memberlist: text".
@@ -316,7 +316,8 @@ func (g gossipLog) Write(line []byte) (int, error) {
 	text = bytes.TrimPrefix(bytes.TrimSpace(text), []byte("memberlist: "))
 	text, _, _ = bytes.Cut(text, []byte(" meta:(")) // drop the raw metadata bytes
 	if slices.ContainsFunc(expected, func(mark []byte) bool { return bytes.Contains(text, mark) }) {
-		level = zerolog.DebugLevel
+		g.log.Debug().Bytes("text", text).Msg("gossip")
+		return len(line), nil
 	}
 	for _, s := range strangers {
 		if bytes.Contains(text, []byte(s.mark)) {

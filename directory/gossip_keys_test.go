@@ -218,3 +218,28 @@ func counted(t *testing.T, r *prometheus.Registry, name, label string) (sum floa
 	}
 	return sum
 }
+
+// A node that is too slow to write its label stays silent, or gives up.
+func TestSlowPeerIsNoStranger(t *testing.T) {
+	for name, givesUp := range map[string]bool{"stays silent": false, "gives up": true} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				log, metrics := &lines{}, prometheus.NewRegistry()
+				c := newCluster(t, 0, 0)
+				home := c.startMembers(MembersConfig{Name: "home", Cluster: "this", Log: zerolog.New(log), Metrics: metrics})
+				conn, err := c.process().Dial(t.Context(), home.Addr())
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer func() { _ = conn.Close() }()
+				if givesUp {
+					_ = conn.Close()
+				}
+				c.until("memberlist has missed the label", func() bool { return log.has("label") })
+				if n := counted(t, metrics, "limpet_members_strangers_total", "label"); n > 0 || log.has("not in this cluster") {
+					t.Errorf("%v strangers are counted, or one is logged", n)
+				}
+			})
+		})
+	}
+}
