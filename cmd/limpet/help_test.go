@@ -2,6 +2,7 @@ package main
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -15,7 +16,11 @@ func TestHelpListsCommandsInGroups(t *testing.T) {
 		_, section, _ := strings.Cut(out, "\n"+g.Title+":")
 		section, _, _ = strings.Cut(section, "\n\n")
 		for _, c := range g.Commands {
-			if !strings.Contains(section, "\n  "+c.Name+" ") {
+			row := "\n  " + c.Name + " "
+			if n := strings.Count(out, row); n != 1 {
+				t.Errorf("%s is listed %d times", c.Name, n)
+			}
+			if !strings.Contains(section, row) && !slices.Contains(limpet().Daily, c.Name) {
 				t.Errorf("section %q does not list %s:%s", g.Title, c.Name, section)
 			}
 		}

@@ -49,10 +49,13 @@ func (p *Program) printOverview(w io.Writer) {
 			daily.Commands = append(daily.Commands, c)
 		}
 	}
-	if len(daily.Commands) > 0 {
-		groups = slices.Insert(groups, 0, daily)
+	for i := range groups {
+		groups[i].Commands = slices.DeleteFunc(groups[i].Commands, func(c Command) bool { return slices.Contains(p.Daily, c.Name) })
 	}
-	for _, g := range groups {
+	for _, g := range slices.Insert(groups, 0, daily) {
+		if len(g.Commands) == 0 {
+			continue
+		}
 		fmt.Fprintf(w, "\n%s:\n", g.Title)
 		for _, c := range g.Commands {
 			fmt.Fprintf(w, "  %-12s %s\n", c.Name, c.About)

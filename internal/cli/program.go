@@ -23,7 +23,7 @@ type Program struct {
 	Version string  // what the version command prints
 	Groups  []Group // all commands but completion, version and help; one hides later ones with its name
 
-	Daily   []string // the commands with which the help begins
+	Daily   []string // the commands with which the help begins, and which it omits from their groups
 	Command string   // what runs the program in advice, if that takes more than Name, such as "sudo mygame"
 
 	// Local finds the cluster that runs on this machine with the data directory given by --data, which may be empty.
