@@ -123,6 +123,28 @@ func TestUnitsOfAClustersNodes(t *testing.T) {
 	}
 }
 
+// The tutorial's machines keep their operations listeners on loopback, so Prometheus must get all metrics from one of them.
+func TestShippedScrapeJobFitsAnInstalledCluster(t *testing.T) {
+	s, err := newSettings("install", "")
+	must(t, err)
+	var m membership
+	m.register(s.flags)
+	if _, ok := s.parse([]string{"--join", "127.0.0.1", "--redis", "redis://127.0.0.1:6379/0", "--listen", "127.0.0.1:8080"}, cli.Streams{Out: io.Discard, Err: t.Output()}); !ok {
+		t.Fatal("the flags are rejected")
+	}
+	v, err := newService("mygame", s)
+	must(t, err)
+	must(t, m.resolve(s))
+	job, err := os.ReadFile("../deploy/prometheus/scrape.yaml")
+	must(t, err)
+	gateway := m.plan(v, s)[1]
+	for _, want := range []string{fmt.Sprintf("targets: [%q]", gateway.Ops), "metrics_path: /metrics/all", "honor_labels: true"} {
+		if !strings.Contains(string(job), want) {
+			t.Errorf("scrape.yaml lacks %s", want)
+		}
+	}
+}
+
 func TestAJoiningHostMustShareTheStore(t *testing.T) {
 	for stores, want := range map[[3]uint32]string{
 		{1, 1, 0}: "true false", {1, 0, 0}: "true false", {1, 2, 1}: "true false", {0, 2, 2}: "false false", {1, 2, 0}: "true true",

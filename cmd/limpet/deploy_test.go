@@ -238,7 +238,7 @@ func TestKubernetesManifestsFitThePrograms(t *testing.T) {
 		grace := time.Duration(dig(t, pod, "terminationGracePeriodSeconds").(int)) * time.Second
 		checkSettings(t, "kubernetes/"+file+".yaml", program, given, grace, before)
 		for _, probe := range []string{"startupProbe", "livenessProbe", "readinessProbe"} {
-			if probe == "startupProbe" && program != "gatewayd" {
+			if probe == "readinessProbe" && program != "gatewayd" {
 				if got := fmt.Sprint(dig(t, c, probe, "exec", "command")); got != "[/usr/local/bin/limpet ready http://127.0.0.1:7402]" {
 					t.Errorf("%s: %s runs %v", file, probe, got)
 				}
@@ -251,6 +251,9 @@ func TestKubernetesManifestsFitThePrograms(t *testing.T) {
 			if got := dig(t, c, probe, "httpGet", "path"); got != want {
 				t.Errorf("%s: %s asks %v", file, probe, got)
 			}
+		}
+		if patience := dig(t, c, "startupProbe", "periodSeconds").(int) * dig(t, c, "startupProbe", "failureThreshold").(int); patience > 120 {
+			t.Errorf("%s: a process that hangs at its start is restarted only after %d s", file, patience)
 		}
 		labels := dig(t, doc, "spec", "template", "metadata", "labels", "app")
 		if got := dig(t, doc, "spec", "selector", "matchLabels", "app"); got != labels {
@@ -352,10 +355,20 @@ func TestAlertsUseMetricsThatThereAreAndAreInTheRunbook(t *testing.T) {
 		explained = append(explained, m[1])
 	}
 	var alerts []string
+	pages := 0
 	for _, g := range dig(t, documents(t, "prometheus/alerts.yaml")[0], "groups").([]any) {
 		for _, r := range dig(t, g, "rules").([]any) {
 			name := dig(t, r, "alert").(string)
-			alerts = append(alerts, name)
+			entries := regexp.MustCompile(`"runbook", "(\w+)"`).FindAllStringSubmatch(dig(t, r, "expr").(string), -1)
+			for _, entry := range entries {
+				alerts = append(alerts, entry[1])
+			}
+			if entries == nil {
+				alerts = append(alerts, name)
+			}
+			if dig(t, r, "labels", "severity") == "page" {
+				pages++
+			}
 			if bad := unknownMetrics(dig(t, r, "expr").(string), known); bad != nil {
 				t.Errorf("%s: no metric %v", name, bad)
 			}
@@ -364,6 +377,9 @@ func TestAlertsUseMetricsThatThereAreAndAreInTheRunbook(t *testing.T) {
 			}
 			dig(t, r, "annotations", "summary")
 		}
+	}
+	if pages != 7 {
+		t.Errorf("%d rules page, want one for each of the seven situations", pages)
 	}
 	slices.Sort(alerts)
 	slices.Sort(explained)
@@ -417,7 +433,8 @@ func TestDashboardUsesMetricsThatThereAre(t *testing.T) {
 }
 
 func TestScrapeConfigParses(t *testing.T) {
-	for _, job := range dig(t, documents(t, "prometheus/scrape.yaml")[0], "scrape_configs").([]any) {
+	jobsOf := func(file string) []any { return dig(t, documents(t, "prometheus/"+file)[0], "scrape_configs").([]any) }
+	for _, job := range slices.Concat(jobsOf("scrape.yaml"), jobsOf("scrape-nodes.yaml")) {
 		if name := dig(t, job, "job_name").(string); !strings.HasPrefix(name, "limpet") {
 			t.Errorf("job %s is not what the alerts select", name)
 		}

@@ -1,10 +1,9 @@
-# Scrape jobs for prometheus.yml. The token needs the read role ("read TOKEN" in --ops-token-file).
-# The alerts require job names that start with limpet. Give each cluster its own cluster label.
-# Isolated kinds (--isolate) are separate targets, on every third port from --isolate-ports: the third, sixth and so on.
+# A scrape job for prometheus.yml. It asks the gateway on Prometheus's machine for the metrics of all nodes.
+# The token needs the read role, as the one named monitoring in secrets/ops-tokens has.
+# The alerts require a job name that starts with limpet. Give each cluster its own cluster label.
 scrape_configs:
-  - job_name: limpet-hosts
+  - job_name: limpet
+    metrics_path: /metrics/all
+    honor_labels: true
     authorization: { credentials_file: /etc/prometheus/limpet.token }
-    static_configs: [{ targets: ["10.0.0.11:7402", "10.0.0.12:7402"], labels: { cluster: game } }]
-  - job_name: limpet-gateways
-    authorization: { credentials_file: /etc/prometheus/limpet.token }
-    static_configs: [{ targets: ["10.0.0.21:7412"], labels: { cluster: game } }]
+    static_configs: [{ targets: ["127.0.0.1:7412"], labels: { cluster: game } }]

@@ -34,7 +34,7 @@ const (
 	pastRetries = 10 * time.Minute
 )
 
-// An alarm is a group of conditions that wake somebody. They have the same Runbook, which is the name of their rule in
+// An alarm is a group of conditions that wake somebody. They have the same Runbook, which labels their page in
 // Prometheus. A diagnosed condition counts only while it is critical.
 type alarm struct {
 	situation  situation

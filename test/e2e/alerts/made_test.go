@@ -67,6 +67,8 @@ var made = []struct {
 	{"", []string{`limpet_problems{problem="node_died",severity="warning"} 1x300`}},
 	{"", []string{`limpet_problems{problem="players_without_room",severity="critical"} 0x40 1 0x260`}},
 	{"", []string{`limpet_problems{problem="joins_fail",severity="critical"} 0x40 1x8 0x250`}},
+	{"", []string{`limpet_problems{problem="joins_fail",severity="critical"} _x40 1x8 0x250`}},
+	{"", []string{`limpet_problems{problem="joins_fail",severity="critical"} 0x40 1x4 0x2 1x4 0x250`}},
 
 	{"LimpetNodeDown ticket", []string{`up{instance="host-2"} 0x300`}},
 	{"LimpetCrashLoop ticket", []string{`process_start_time_seconds 0+60x300`}},

@@ -5,6 +5,7 @@
 package alerts
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
@@ -25,7 +26,7 @@ type trial struct {
 	name   string
 	step   time.Duration     // between two values of a series
 	series map[string]string // values as promtool writes them, by series
-	fires  []string          // "ALERT SEVERITY"
+	fires  []string          // "ALERT SEVERITY", where a page is named by its label runbook
 	may    string            // a regular expression for alerts that may fire or not
 }
 
@@ -40,7 +41,9 @@ func (x trial) test() map[string]any {
 		alert, severity, _ := strings.Cut(f, " ")
 		expected = append(expected, map[string]any{"labels": fmt.Sprintf("{alertname=%q,severity=%q}", alert, severity), "value": 1})
 	}
-	fired := fmt.Sprintf(`group by (alertname, severity) (max_over_time(ALERTS{alertstate="firing",alertname!~%q}[2h]))`, x.may)
+	const query = `group by (alertname, severity) (label_replace(max_over_time(ALERTS{alertstate="firing",alertname!~%[1]q,runbook!~%[1]q}[2h]),` +
+		` "alertname", "$1", "runbook", "(.+)"))`
+	fired := fmt.Sprintf(query, cmp.Or(x.may, "none"))
 	return map[string]any{"name": x.name, "interval": x.step.String(), "input_series": series, "promql_expr_test": []any{
 		map[string]any{"expr": fired, "eval_time": lasts.String(), "exp_samples": expected}}}
 }
@@ -51,6 +54,15 @@ var preamble = regexp.MustCompile(`Unit Testing: .*\s+FAILED:\s+|expr: "group by
 // judge runs the shipped rules over trials.
 func judge(t *testing.T, trials ...trial) {
 	t.Helper()
+	var tests []any
+	for _, x := range trials {
+		tests = append(tests, x.test())
+	}
+	runPromtool(t, tests)
+}
+
+func runPromtool(t *testing.T, tests []any) {
+	t.Helper()
 	promtool, err := exec.LookPath("promtool")
 	if err != nil {
 		t.Fatal(err, "(make setup installs it)")
@@ -58,10 +70,6 @@ func judge(t *testing.T, trials ...trial) {
 	rules, err := filepath.Abs(shipped)
 	if err != nil {
 		t.Fatal(err)
-	}
-	var tests []any
-	for _, x := range trials {
-		tests = append(tests, x.test())
 	}
 	raw, err := yaml.Marshal(map[string]any{"rule_files": []string{rules}, "evaluation_interval": "15s", "tests": tests})
 	if err != nil {
@@ -76,7 +84,9 @@ func judge(t *testing.T, trials ...trial) {
 	}
 }
 
-// rules returns the shipped rules as "ALERT SEVERITY".
+var runbookLabel = regexp.MustCompile(`"runbook", "(\w+)"`)
+
+// rules returns all that the shipped rules can fire, as in a trial.
 func rules(t *testing.T) (names []string) {
 	t.Helper()
 	raw, err := os.ReadFile(shipped)
@@ -86,8 +96,8 @@ func rules(t *testing.T) (names []string) {
 	var file struct {
 		Groups []struct {
 			Rules []struct {
-				Alert  string
-				Labels struct{ Severity string }
+				Alert, Expr string
+				Labels      struct{ Severity string }
 			}
 		}
 	}
@@ -95,7 +105,13 @@ func rules(t *testing.T) (names []string) {
 		t.Fatal(err)
 	}
 	for _, r := range file.Groups[0].Rules {
-		names = append(names, r.Alert+" "+r.Labels.Severity)
+		terms := runbookLabel.FindAllStringSubmatch(r.Expr, -1)
+		for _, term := range terms {
+			names = append(names, term[1]+" "+r.Labels.Severity)
+		}
+		if terms == nil {
+			names = append(names, r.Alert+" "+r.Labels.Severity)
+		}
 	}
 	return names
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/limpet-games/limpet/internal/ops/health"
 )
 
 // TestClustersAreJudgedApart puts two clusters into one Prometheus, with the same jobs and addresses.
@@ -45,4 +47,25 @@ func TestClustersAreJudgedApart(t *testing.T) {
 	}
 	judge(t, append(trials, trial{name: "targets get a label", step: time.Minute, series: map[string]string{
 		`up{job="limpet-hosts"}`: "1x10", `up{job="limpet-hosts",cluster="game"}`: "_x10 1x60"}})...)
+}
+
+// A page names its node, its problem and its remedy, and each problem of a situation has its own delay.
+func TestWhatAPageTells(t *testing.T) {
+	t.Parallel()
+	const runbook = "https://github.com/limpet-games/limpet/blob/main/docs/operations/runbook.md#"
+	var series []any
+	page := func(problem, entry, summary string) any {
+		series = append(series, map[string]any{"series": `limpet_problems{instance="a",severity="critical",problem="` + problem + `"}`, "values": "1x9"})
+		return map[string]any{
+			"exp_labels":      map[string]string{"instance": "a", "problem": problem, "runbook": entry, "severity": "page", "situation": "players cannot play"},
+			"exp_annotations": map[string]string{"summary": summary, "runbook_url": runbook + strings.ToLower(entry)},
+		}
+	}
+	keys := page("keys_missing", "LimpetKeysMissing", "a: "+health.KeysMissing.Title)
+	joins := page("joins_fail", "LimpetJoinsFail", "a: "+health.JoinsFail.Title)
+	var checks []any
+	for at, want := range map[string][]any{"15s": {}, "30s": {keys}, "135s": {keys}, "150s": {keys, joins}} {
+		checks = append(checks, map[string]any{"eval_time": at, "alertname": "LimpetPlayersCannotPlay", "exp_alerts": want})
+	}
+	runPromtool(t, []any{map[string]any{"interval": "1m", "input_series": series, "alert_rule_test": checks}})
 }

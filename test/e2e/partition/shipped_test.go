@@ -412,7 +412,7 @@ func (s *site) scraped(t *testing.T, all []shipped.Process) {
 		Scrape []struct {
 			Static []struct{ Targets []string } `json:"static_configs"`
 		} `json:"scrape_configs"`
-	}](deploy + "prometheus/scrape.yaml")
+	}](deploy + "prometheus/scrape-nodes.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,9 +8,10 @@
           unless (group by (cluster, namespace) (up{job=~"limpet.*"}) or vector(1))
           and on () group(up{job=~"limpet.*"})
         for: 2m
-        labels: { severity: page, situation: "nobody is watching" }
+        labels: { severity: page, situation: "nobody is watching", runbook: LimpetNotWatched }
         annotations:
           summary: "Prometheus reaches no node of a cluster in a job named limpet...: it is down, or its other alerts cannot fire"
+          runbook_url: "https://github.com/limpet-games/limpet/blob/main/docs/operations/runbook.md#limpetnotwatched"
       - alert: LimpetNodeDown
         expr: up{job=~"limpet.*"} == 0
         for: 1m
