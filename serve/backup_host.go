@@ -16,6 +16,7 @@ import (
 	"github.com/limpet-games/limpet/internal/backup/remote"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/roomd"
+	"github.com/limpet-games/limpet/internal/storeloss"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 )
 
@@ -55,6 +56,22 @@ func (a *app) newHostBackups(host roomd.BackupConfig) (_ roomd.Backups, err erro
 		return result
 	}
 	return hosted.New(cfg), nil
+}
+
+// newestBackup implements [roomd.NewestBackup].
+func newestBackup(ctx context.Context, host roomd.BackupConfig) (storeloss.Backup, error) {
+	if host.To == "" {
+		return offsite.NewestOf(ctx, datadir.Dir(host.ServeDir))
+	}
+	to, err := offsite.ParseDestination(host.To)
+	if err != nil {
+		return storeloss.Backup{}, err
+	}
+	r, err := to.Repository(host.Key)
+	if err != nil {
+		return storeloss.Backup{}, err
+	}
+	return offsite.NewestOfCluster(ctx, r, host.Store)
 }
 
 // ofGame lists the flags of a host that say how the game's data is kept, or who hears of problems. A backup leaves the others

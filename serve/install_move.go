@@ -13,6 +13,7 @@ import (
 	"syscall"
 
 	"github.com/limpet-games/limpet/internal/backup"
+	"github.com/limpet-games/limpet/internal/backup/offsite"
 	"github.com/limpet-games/limpet/internal/backup/recovery"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
@@ -184,6 +185,9 @@ func (mv move) copyStore(ctx context.Context, dir datadir.Dir, out io.Writer) (e
 func copyToRedis(ctx context.Context, store string, redis recovery.Redis, out io.Writer) error {
 	var notes backup.Notes
 	progress := showProgress(out)
+	if err := offsite.CheckNoLoss(ctx, store); err != nil {
+		return fmt.Errorf("cannot move to Redis: %w", err)
+	}
 	err := sqlitestore.Export(ctx, store, func(from storedump.Source) error {
 		return redis.Use(ctx, &notes, func(to *redisstore.Store) error {
 			t, err := to.Import(ctx, from, false, func(done storedump.Progress) { progress(done.Rooms) })

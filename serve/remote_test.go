@@ -181,7 +181,7 @@ func TestRemoteBackupsOfRedis(t *testing.T) {
 
 	m, empty := newMachine(t, variant{Version: "v1"}), url+"?prefix=empty"
 	restore := []string{"restore", to, "--backup-key", old.data.Path(datadir.BackupKey)}
-	m.run(0, "has kept its rooms", restore...)
+	m.run(0, "has the same state of each", restore...)
 	m.run(1, "another server is using it", "serve")
 	server.stop()
 	m.run(1, "only the backup names it", append(restore, "--at", "now")...)

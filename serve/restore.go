@@ -22,9 +22,9 @@ import (
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 )
 
-const restoreHelp = `Brings back what this server's store has lost, from the newest backup, and keeps the rooms that it has. After the loss of Redis, leave the hosts running. On a new machine, it also restores the secrets and the settings.
+const restoreHelp = `Brings back what this server's store has lost. It compares the store and the newest backup room by room, and the later state wins. Hosts on Redis can keep running; the embedded store needs a stopped game. On a new machine, it also restores the secrets and the settings.
 
-With --at, a FILE or a directory of limpet backup, every room returns to that backup. Stop the game first.
+With --at, every room returns to the backup of that time. Stop the game first.
 
 URL is a bucket or a directory, as for --backup-to, and defaults to this server's. FILE is a backup file; - is standard input. The directory of a SQLite store in its place is copied to --redis.`
 
@@ -66,8 +66,10 @@ func (a *app) runRestore(ctx context.Context, args []string, std cli.Streams) in
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP) // to remove what it has unpacked
 	defer stop()
 	switch store := storeIn(operand); {
-	case (list || !r.At.IsZero()) && (store != "" || !isRemote(r.From)):
+	case (list || !r.At.IsZero()) && store != "", list && !isRemote(r.From):
 		return f.Bad(fmt.Errorf("--at and --list need a bucket or a directory with backups, and %s is neither", r.From))
+	case !isRemote(r.From) && !r.At.IsZero() && f.Given()["at"] != "now":
+		return f.Bad(fmt.Errorf("%s is a single backup: to return every room to it, use --at now", r.From))
 	case store != "" && t.given.Get("redis") == "":
 		return f.Bad(fmt.Errorf("%s has a store, not backups: to copy that to Redis, set --redis", operand))
 	case store != "":
@@ -142,7 +144,7 @@ func (t restoreTarget) restore(ctx context.Context, r recovery.Request, std cli.
 		r.File = func() (io.ReadCloser, error) { return os.Open(r.From) }
 	}
 	r.Progress = showProgress(std.Out)
-	say := func(text string) { _, _ = fmt.Fprintln(std.Out, text) }
+	say := func(text string) { _, _ = fmt.Fprintln(std.Advice(), text) }
 	if r.Scratch = variable("backup-dir"); t.isServer() || t.isBareStore() {
 		r.Scratch = string(t.dir)
 	}
@@ -206,6 +208,9 @@ func applyRestore(ctx context.Context, r recovery.Request, say lines) error {
 		return err
 	}
 	result := "restored"
+	if report.Unchanged {
+		result = "nothing was lost, so nothing was changed"
+	}
 	if report.Dir {
 		result += " " + string(r.Dir)
 	}

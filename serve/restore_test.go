@@ -12,7 +12,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/backup/remote"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/internal/testkit/wait"
@@ -63,7 +62,7 @@ func TestRestoreFindsRedis(t *testing.T) {
 	m.backedUp()
 	early := m.backedUp()
 	earlyCount := p.count
-	m.run(1, "has lost nothing", "restore")
+	m.run(0, "nothing was lost", "restore")
 	m.run(1, "hosts are running", "restore", "--at", early)
 
 	redis.Kill()
@@ -128,7 +127,7 @@ func TestRestoreOfHostsThatWereStartedByHand(t *testing.T) {
 
 	redis.Kill()
 	must(t, redis.Restart())
-	host.logs(remote.ErrOtherServer.Error())
+	host.logs("backup failed")
 	_, awaits := verdict("store_awaits_restore")
 	m.run(1, "found no backups", "restore")
 	if _, err := os.Stat(string(m.data)); err == nil {
@@ -177,7 +176,7 @@ func TestRestoreRepairsTheEmbeddedStore(t *testing.T) {
 	m.backedUp()
 	p.Close()
 	server.stop()
-	m.run(1, "has lost nothing", "restore")
+	m.run(0, "nothing was lost", "restore")
 
 	withStore(func(store snapshot.Store) { putRoom(t, store, "other/later") })
 	damage()

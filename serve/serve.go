@@ -34,7 +34,7 @@ func Main(game Game) {
 	version.StampCommit(game.Commit)
 	installation.Stamp(game.Name)
 	a := newApp(game, os.Args[0])
-	roomd.NewBackups = a.newHostBackups
+	roomd.NewBackups, roomd.NewestBackup = a.newHostBackups, newestBackup
 	args := os.Args[1:]
 	if filepath.Base(os.Args[0]) == "gatewayd" && !a.program.Handles(args) { // a link, as in images
 		args = append([]string{"gatewayd"}, args...)

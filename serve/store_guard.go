@@ -45,7 +45,7 @@ func (s *settings) checkStore(dir datadir.Dir) error {
 	case s.redis == "" && awaitsRedis:
 		return fmt.Errorf("the restored server kept its rooms in Redis: set --redis, or remove %s to start without them", dir.Path(datadir.RoomsInRedis))
 	case s.redis == "" && !ran:
-		return nil
+		return sqlitestore.CheckWhole(context.Background(), dir.Path(datadir.Store))
 	case s.redis == "" && last.Redis:
 		return fmt.Errorf("this server last kept its rooms in Redis: set --redis, or remove %s to use the embedded store",
 			dir.Path(datadir.StateFile))
@@ -125,10 +125,12 @@ func checkDatabase(dir datadir.Dir) error {
 	case errors.Is(err, os.ErrNotExist):
 	case err == nil && info.Size() < pageSize:
 		what = "truncated"
+	case err == nil:
+		return sqlitestore.CheckWhole(context.Background(), dir.Path(datadir.Store))
 	default:
 		return err
 	}
-	return fmt.Errorf("%s is %s: restore a backup, or remove %s and %s to start without rooms", databaseIn(dir), what,
+	return fmt.Errorf("%s is %s: run limpet restore, or remove %s and %s to start without rooms", databaseIn(dir), what,
 		dir.Path(datadir.Store), dir.Path(datadir.StateFile))
 }
 

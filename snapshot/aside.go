@@ -135,6 +135,14 @@ func SetAside(ctx context.Context, s Store, c Claim, holder Holder, why string) 
 	return as, nil
 }
 
+// ArchiveOf returns the name and the note of an archive with a state of a room that has another. Unlike [SetAside], it leaves
+// the name of the incarnation's archive free.
+func ArchiveOf(l LoadResult, why string) (as wire.RoomID, note []byte, err error) {
+	c := l.Claim
+	note, err = Origin{Room: c.Room, Incarnation: c.Incarnation, Epoch: c.Epoch, At: time.Now().Truncate(time.Second), Why: why, Note: l.Note}.note()
+	return AsideName(c.Room, wire.Incarnation(c.Epoch+1)), note, err
+}
+
 // Unarchive puts the archived room as back into service, and returns its original name. The room continues its
 // incarnation, by which other rooms and the keys of its tasks know it. An original begins a new one, because its own has
 // run on. Unarchive returns ErrExists if a new room has that name, and ErrNoRoom if there is no such archive. It changes

@@ -120,6 +120,16 @@ func ReadHeader(data []byte) (Header, error) {
 	return e.Header, nil
 }
 
+// SavedAs returns the epoch and the number with which a checkpoint was saved, as it is stored. It needs no key, so it cannot
+// verify a sealed one.
+func SavedAs(stored []byte) (epoch wire.Epoch, seq uint64, err error) {
+	if KeyOf(stored) != "" {
+		return wire.Epoch(binary.BigEndian.Uint64(stored[18:])), binary.BigEndian.Uint64(stored[26:]), nil
+	}
+	h, err := ReadHeader(stored)
+	return h.Epoch, h.Seq, err
+}
+
 // StateBytes returns the uncompressed size of a checkpoint's state, or 0 if data is not a valid checkpoint.
 func StateBytes(data []byte) int {
 	e, _ := open(data) // Decode reports the error

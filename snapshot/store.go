@@ -86,8 +86,8 @@ type Guard struct {
 }
 
 // ClaimResult is the result of a claim for one room. Err is nil, ErrNoRoom (for ModeJoin), ErrExists (for ModeCreate),
-// a *HeldError, ErrMissing if the room's record exists but its checkpoint is lost, or an error documented for Restore
-// or Guard.
+// a *HeldError, ErrMissing if the room's record exists but its checkpoint is lost, ErrBehind, or an error documented for
+// Restore or Guard.
 type ClaimResult struct {
 	Claim   Claim
 	Created bool   // the room starts empty: no earlier incarnation is open
@@ -242,6 +242,9 @@ var (
 	// checkpoint, which can happen if none was saved since a running instance reclaimed the room, or the room is known
 	// to have existed and has no record. Such a room never starts empty.
 	ErrMissing = errors.New("store has lost the room")
+	// ErrBehind means that the store knows that it lacks confirmed writes of the room. It grants no claim but one that restores
+	// the room, and takes no write but a checkpoint. It is returned wrapped.
+	ErrBehind = errors.New("the room lacks its latest writes")
 	// ErrGap means that the store has lost journal entries that precede the appended ones. The caller must save a
 	// checkpoint, which covers them. It is returned wrapped.
 	ErrGap = errors.New("journal has a gap")
@@ -276,6 +279,8 @@ const (
 	// MaxFloor is the exclusive upper limit of ClaimRequest.Floor. It keeps epochs and save counts below 2^53, which
 	// Redis scripts can represent exactly.
 	MaxFloor = 1 << 52
+	// TombstonesKept is how long a store knows that a room has closed.
+	TombstonesKept = 7 * 24 * time.Hour
 	// DefaultTimeout is the timeout of a call whose context has no deadline.
 	DefaultTimeout = 5 * time.Second
 )

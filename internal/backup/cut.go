@@ -20,16 +20,6 @@ type Cut struct {
 type Origin struct {
 	Store  uint32 `json:"store"`            // see storeloss.ID
 	Import string `json:"import,omitempty"` // the ID of the store with which it was last filled, if any
-
-	// At most one of these is set, if a host or a restore has recorded that this store has lost data.
-	AwaitsRestore bool `json:"-"`
-	IsSettled     bool `json:"-"` // it was restored, or an operator has accepted the loss
-}
-
-// Continues reports whether the store has all that an earlier backup's had, or an operator has decided that it takes its place.
-func (o Origin) Continues(earlier Origin) bool {
-	isImported := o.Import != "" && o.Import != earlier.Import
-	return earlier.Store == 0 || o.Store == earlier.Store || o.IsSettled || isImported
 }
 
 // Caveat says what a restore of the copy can lose or repeat, or is "" if the copy is of one instant.

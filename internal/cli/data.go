@@ -125,10 +125,15 @@ func (d *dataCommand) confirm(ctx context.Context, question string) error {
 	if d.yes {
 		return nil
 	}
-	_, _ = fmt.Fprintf(d.std.Err, "%s [y/N] ", question)
+	return confirm(ctx, d.std, question)
+}
+
+// confirm returns an error unless the operator answers yes.
+func confirm(ctx context.Context, std Streams, question string) error {
+	_, _ = fmt.Fprintf(std.Err, "%s [y/N] ", question)
 	answer := make(chan string, 1)
 	go func() { // ends with the process if the prompt is interrupted
-		line, _ := bufio.NewReader(d.std.In).ReadString('\n')
+		line, _ := bufio.NewReader(std.In).ReadString('\n')
 		answer <- strings.ToLower(strings.TrimSpace(line))
 	}()
 	select {

@@ -39,6 +39,14 @@ func (p *Program) rename(text string) string {
 // rewordAs replaces limpet wherever text mentions a command that the program has. In a built game, serve takes the
 // place of dev.
 func (p *Program) rewordAs(program, text string) string {
+	if _, canRestore := p.find("restore"); !canRestore { // only a built game can
+		text = installation.Rewrite(text, func(command string) string {
+			if command == "restore" {
+				return "./mygame restore"
+			}
+			return "limpet " + command
+		})
+	}
 	if p.Name == "limpet" {
 		return text
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/storeloss"
 	"github.com/limpet-games/limpet/snapshot"
 )
 
@@ -16,10 +17,15 @@ import (
 // of limpet build contain the libraries for buckets and encryption. It is nil in others.
 var NewBackups func(BackupConfig) (Backups, error)
 
+// NewestBackup describes the newest backup in the bucket of a host, or of the serve above it. Package serve sets it too. It needs
+// only To, Key, ServeDir and Store.
+var NewestBackup func(context.Context, BackupConfig) (storeloss.Backup, error)
+
 // BackupConfig has the flags of a host's remote backups, and what those need of the host.
 type BackupConfig struct {
 	To, Key, Dir string
 	Every, Keep  time.Duration
+	ServeDir     string // the data directory of the serve that makes the backups instead, if any
 
 	Node  directory.NodeID
 	Store snapshot.Store // without checkpoint keys, because data is backed up as it is stored

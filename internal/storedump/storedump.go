@@ -21,10 +21,26 @@ type Source interface {
 
 // Target is a store that can take what it lacks from another, while hosts write to it.
 type Target interface {
-	// AddMissing stores the records that the store lacks, and returns the number of rooms among them. It lacks a room unless it
-	// has that with state, in the record's epoch or a later one. Each room is stored atomically with its entries. The records
-	// must be of the kinds that [Live] has, without rows.
-	AddMissing(ctx context.Context, records []Record) (rooms int, err error)
+	// AddMissing stores the reminders, receipts, copies and leases that the store lacks. A reminder that it has becomes due at the
+	// earlier of both times.
+	AddMissing(ctx context.Context, records []Record) error
+	// ReplaceRooms stores rooms, each atomically, and reports for each whether it did. It leaves one that has changed.
+	ReplaceRooms(ctx context.Context, rooms []Replacement) (replaced []bool, err error)
+}
+
+// Replacement is a room with its journal, and what the store had in its place when that was read.
+type Replacement struct {
+	Room    Room
+	Entries [][]byte
+	Seen    Seen
+}
+
+// Seen says how far a room had come. It is zero for one that was absent. The room has changed if it has another epoch, a higher
+// number of a save or an entry, or has closed.
+type Seen struct {
+	Epoch      wire.Epoch
+	Seq, Entry uint64
+	Closed     bool
 }
 
 // Record is one of the types of this package that describe stored data.

@@ -100,9 +100,10 @@ func (o commands) Confirm(ctx context.Context) (api.Confirmed, error) {
 }
 
 func (o commands) AcceptLoss(ctx context.Context) (api.LossAccepted, error) {
-	accepted, err := o.host.Health.AcceptLoss(ctx)
-	return api.LossAccepted{Accepted: accepted}, err
+	return o.losses.accept(ctx)
 }
+
+func (o commands) Loss(ctx context.Context) (api.Loss, error) { return o.losses.describe(ctx) }
 
 func (o commands) Room(ctx context.Context, q api.RoomOrder) (api.RoomDetail, error) {
 	return o.host.Commands.Detail(ctx, wire.RoomID(q.Room))

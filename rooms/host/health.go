@@ -30,7 +30,6 @@ func checkHealth(l *health.Findings, h *engine.Host) {
 	l.Wrong(health.ClaimsRejected, h.CheckClaims())
 	l.Wrong(health.RemindersRejected, h.CheckReminders())
 	l.Wrong(health.StoresDiffer, h.Health.CheckSplit())
-	l.Wrong(health.StoreAwaitsRestore, h.Health.CheckLoss())
 	l.Restored = h.Health.Restored()
 	if kinds := h.Supervisor.QuarantinedKinds(); len(kinds) > 0 {
 		l.Found(health.KindQuarantined, "kinds: "+strings.Join(kinds, ", "))

@@ -3,6 +3,7 @@ package host
 import (
 	"context"
 	"net/http"
+	"strings"
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/node/daemon"
@@ -57,6 +58,9 @@ func (s *settings) serveOperations(p *daemon.Wiring, h *engine.Host, store snaps
 			l.Wrong(health.RecordsUnreadable, seals.Problem())
 			if restart.rehearser.Gate.Check() == nil {
 				l.Wrong(health.KindsDown, isolated.ready())
+			}
+			if waiting := restart.losses.waiting(); len(waiting) > 0 {
+				l.Found(health.StoreAwaitsRestore, strings.Join(waiting, "; "))
 			}
 			checkHealth(l, h)
 			s.store.inspection.check(l)

@@ -24,10 +24,9 @@ var (
 
 var _ storedump.Target = (*Store)(nil)
 
-// AddMissing implements [storedump.Target], for restores. It takes one round trip for the rooms, after one for the rest.
-func (s *Store) AddMissing(ctx context.Context, records []storedump.Record) (added int, err error) {
-	var rooms, others []*call
-	var entries []any
+// AddMissing implements [storedump.Target], for restores. It takes one round trip.
+func (s *Store) AddMissing(ctx context.Context, records []storedump.Record) error {
+	var others []*call
 	now := time.Now()
 	addField := func(key, field string, data []byte, expires time.Time) {
 		if ttl := expires.Sub(now).Milliseconds(); ttl > 0 {
@@ -36,10 +35,6 @@ func (s *Store) AddMissing(ctx context.Context, records []storedump.Record) (add
 	}
 	for _, record := range records {
 		switch r := record.(type) {
-		case storedump.Entry:
-			entries = append(entries, r.Data)
-		case storedump.Room:
-			rooms, entries = append(rooms, s.addRoom(r, entries, now)), nil
 		case storedump.Reminder:
 			keys := s.reminders.keysOf(r.Room)
 			others = append(others, &call{script: addFieldScript, keys: []string{keys[1], keys[0]},
@@ -52,25 +47,40 @@ func (s *Store) AddMissing(ctx context.Context, records []storedump.Record) (add
 			ttl := max(r.Expires.Sub(now), 2*storedump.MaxProcessLease)
 			others = append(others, &call{script: takeLeaseScript, keys: s.leaseKeys(r.Holder), args: []any{ttl.Milliseconds(), leaseMarkerTTL.Milliseconds()}})
 		default:
-			return 0, fmt.Errorf("cannot add a record of type %T", record)
+			return fmt.Errorf("cannot add a record of type %T", record)
 		}
 	}
-	for _, calls := range [][]*call{others, rooms} {
-		s.run(ctx, calls)
-		for _, c := range calls {
-			if err := c.failure(); err != nil {
-				return added, fmt.Errorf("write %s: %w", c.keys[0], explained(err))
-			}
-			if c.script == addRoomScript && c.succeeded() {
-				added++
-			}
+	return s.runAll(ctx, others)
+}
+
+// ReplaceRooms implements [storedump.Target], for restores. It takes one round trip.
+func (s *Store) ReplaceRooms(ctx context.Context, rooms []storedump.Replacement) (replaced []bool, err error) {
+	var calls []*call
+	for _, r := range rooms {
+		calls = append(calls, s.addRoom(r, time.Now()))
+	}
+	if err := s.runAll(ctx, calls); err != nil {
+		return nil, err
+	}
+	for _, c := range calls {
+		replaced = append(replaced, c.succeeded())
+	}
+	return replaced, nil
+}
+
+func (s *Store) runAll(ctx context.Context, calls []*call) error {
+	s.run(ctx, calls)
+	for _, c := range calls {
+		if err := c.failure(); err != nil {
+			return fmt.Errorf("write %s: %w", c.keys[0], explained(err))
 		}
 	}
-	return added, nil
+	return nil
 }
 
 // addRoom keeps a checkpoint of any size in the room's hash, so that the room arrives in one step.
-func (s *Store) addRoom(r storedump.Room, entries []any, now time.Time) *call {
+func (s *Store) addRoom(with storedump.Replacement, now time.Time) *call {
+	r, seen := with.Room, with.Seen
 	fields := roomFields(r)
 	if r.Data != nil {
 		fields = append(fields, "data", string(r.Data))
@@ -79,11 +89,15 @@ func (s *Store) addRoom(r storedump.Room, entries []any, now time.Time) *call {
 	if !r.Closed.IsZero() {
 		ttl = max(r.Closed.Add(tombstone).Sub(now), minImportTTL)
 	}
-	c := &call{script: addRoomScript, keys: s.roomKeys(r.Claim.Room), args: []any{uint64(r.Claim.Epoch), ttl.Milliseconds(), len(fields)}}
+	c := &call{script: addRoomScript, keys: s.roomKeys(r.Claim.Room), args: []any{
+		uint64(seen.Epoch), seen.Seq, seen.Entry, map[bool]int{true: 1}[seen.Closed], ttl.Milliseconds(), len(fields),
+	}}
 	for _, field := range fields {
 		c.args = append(c.args, field)
 	}
-	c.args = append(c.args, entries...)
+	for _, entry := range with.Entries {
+		c.args = append(c.args, entry)
+	}
 	c.pack()
 	return c
 }

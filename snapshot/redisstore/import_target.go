@@ -66,6 +66,8 @@ func (s *Store) classOf(key string) keyClass {
 		return dataKey
 	case tag != own && (!s.cluster || !slices.Contains(clusterTags(s.cfg.Prefix), tag+"}")):
 		return otherKey
+	case tag != own && strings.HasPrefix(rest, ":table:"): // see Shards
+		return dataKey
 	case rest == ":mark" || rest == ":owner" || strings.HasPrefix(rest, ":beat:"):
 		return hostKey
 	case tag != own || rest == ":copy" || rest == ":redirect":

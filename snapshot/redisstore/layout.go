@@ -25,6 +25,7 @@ package redisstore
 //	{limpet}:due:KIND:version          hash    the last version of each reminder, including deleted ones
 //	{limpet}:due:KIND:expiry           zset    when each version expires: 2 hours after its last write
 //	{limpet}:table:access              hash    bans and maintenance; the field with an empty name holds the revision
+//	{limpet}:table:stamp               hash    its revision is the stamp of the last backup; a Cluster has one beside each mark too
 //
 // The data of a kind's reminders expires 7 days after the last reminder. A Cluster has 16 copies of the mark and of
 // each heartbeat, under tags {limpet.N} with evenly spread slots, and one under {limpet:slot:N} on each shard that has

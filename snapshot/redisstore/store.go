@@ -28,7 +28,7 @@ const (
 	leaseMarkerTTL = 7 * 24 * time.Hour
 	// tombstone is how long a closed room's epoch is kept. Later claims still get higher epochs, because epochs are
 	// above the server's clock.
-	tombstone = 7 * 24 * time.Hour
+	tombstone = snapshot.TombstonesKept
 	// batch is the maximum number of calls per pipeline, which limits the size of the replies.
 	batch = 128
 )

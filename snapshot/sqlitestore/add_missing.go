@@ -9,23 +9,38 @@ import (
 
 var _ storedump.Target = (*Mirror)(nil)
 
-// AddMissing implements [storedump.Target], for a store that has just been repaired. No host may be using it.
-func (m *Mirror) AddMissing(ctx context.Context, records []storedump.Record) (added int, err error) {
+// ReplaceRooms implements [storedump.Target], for a store that [Repair] has just seen. No host may be using it, so no room changes.
+func (m *Mirror) ReplaceRooms(ctx context.Context, rooms []storedump.Replacement) (replaced []bool, err error) {
 	err = m.db.update(ctx, func() error {
-		first := 0 // of the next room's entries
-		for i, record := range records {
+		for _, r := range rooms {
+			var records []storedump.Record
+			for _, entry := range r.Entries {
+				records = append(records, storedump.Entry{Data: entry})
+			}
+			// Removing the room first also drops its checksums and its previous checkpoint.
+			for _, records := range [][]storedump.Record{nil, append(records, r.Room)} {
+				if _, err := m.put(storedump.Part{Kind: storedump.RoomPart, Name: string(r.Room.Claim.Room)}, records); err != nil {
+					return err
+				}
+			}
+			replaced = append(replaced, true)
+		}
+		return nil
+	})
+	return replaced, err
+}
+
+// AddMissing implements [storedump.Target].
+func (m *Mirror) AddMissing(ctx context.Context, records []storedump.Record) error {
+	return m.db.update(ctx, func() error {
+		for _, record := range records {
 			var err error
 			switch r := record.(type) {
-			case storedump.Entry:
-				continue
-			case storedump.Room:
-				var has bool
-				if err = m.db.conn.QueryRow(selectHasRoom, string(r.Claim.Room), int64(r.Claim.Epoch)).Scan(&has); err == nil && !has {
-					_, err = m.put(storedump.Part{Kind: storedump.RoomPart, Name: string(r.Claim.Room)}, records[first:i+1])
-					added++
-				}
 			case storedump.Reminder:
-				err = m.addRow(r, string(r.Room), int64(r.Incarnation))
+				if err = m.addRow(r, string(r.Room), int64(r.Incarnation)); err == nil {
+					err = m.db.conn.Exec("UPDATE reminder SET due = ?1 WHERE name = ? AND incarnation = ? AND due > ?1",
+						r.At.UnixMilli(), string(r.Room), int64(r.Incarnation))
+				}
 			case storedump.Receipts:
 				err = m.addRow(r, string(r.Room))
 			case storedump.Copy:
@@ -38,15 +53,10 @@ func (m *Mirror) AddMissing(ctx context.Context, records []storedump.Record) (ad
 			if err != nil {
 				return err
 			}
-			first = i + 1
 		}
 		return nil
 	})
-	return added, err
 }
-
-const selectHasRoom = `SELECT EXISTS (SELECT 1 FROM room WHERE name = ? AND epoch >= ? AND
-	(NOT owed OR closed OR data IS NOT NULL OR base > 0 OR EXISTS (SELECT 1 FROM journal WHERE journal.name = room.name)))`
 
 // addRow stores a record that is one row, unless its key is taken.
 func (m *Mirror) addRow(record storedump.Record, owner ...any) error {

@@ -38,6 +38,9 @@ func backup(ctx context.Context, dir, file string) error {
 	if _, err := os.Lstat(file); err == nil {
 		return fs.ErrExist
 	}
+	if err := CheckWhole(ctx, dir); err != nil {
+		return err
+	}
 	found := new(damageLog)
 	temp, err := duplicate(ctx, filepath.Join(dir, FileName), filepath.Dir(file), found, copyReadable)
 	if err != nil {
@@ -242,6 +245,9 @@ func detachAfter(ctx context.Context, path string, apply func(*conn) error) erro
 			return err
 		}
 		if err := apply(tx); err != nil {
+			return err
+		}
+		if err := tx.Script(markUnused); err != nil {
 			return err
 		}
 		return inOrder(tx, statement{"UPDATE mark SET value = ?", []any{rand.Text()}},

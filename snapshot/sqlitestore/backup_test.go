@@ -139,7 +139,7 @@ func TestRestoreRejectsBadBackups(t *testing.T) {
 		if _, err := Restore(ctx, file, dir); err == nil || !strings.Contains(err.Error(), "the backup ") {
 			t.Errorf("%s: %v", name, err)
 		}
-		if names := filesIn(t, dir); len(names) != 2 {
+		if names := filesIn(t, dir); len(names) != 4 {
 			t.Errorf("%s: the store's directory has %v", name, names)
 		}
 	}

@@ -62,6 +62,9 @@ func connectLog(dir string) (*ChangeLog, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := c.KeepLog(); err != nil {
+		return nil, errors.Join(err, c.Close())
+	}
 	return &ChangeLog{conn: c, path: path}, nil
 }
 
@@ -141,7 +144,7 @@ func (l *ChangeLog) transact(ctx context.Context, begin, end string, f func() er
 	defer cancel()
 	for ctx.Err() == nil {
 		// Syncs and checkpoints are left to the hosts. The last statement makes even a reader take its locks now.
-		err := l.conn.Script("PRAGMA synchronous = NORMAL; PRAGMA wal_autocheckpoint = 0; " + begin + "; PRAGMA user_version")
+		err := l.conn.Script("PRAGMA synchronous = NORMAL; PRAGMA wal_autocheckpoint = 0; PRAGMA " + limitLog + "; " + begin + "; PRAGMA user_version")
 		if hasCode(err, sqlite3.SQLITE_BUSY) {
 			rollback(l.conn)
 			retry.Sleep(ctx, lockPoll)

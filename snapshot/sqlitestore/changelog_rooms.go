@@ -27,8 +27,8 @@ func (w *layerWriter) readDrafts(logs *logCut) error {
 		if err := add(logs.drafts(w.conn, found)); err != nil {
 			return err
 		}
-		if found.inTable("_log") {
-			w.report("table _log")
+		if err := found.err(); errors.Is(err, snapshot.ErrBehind) && !isDamage(err) { // a log lacks batches
+			return err
 		}
 	}
 	writers := w.conn.Query("SELECT id FROM spool_writer")

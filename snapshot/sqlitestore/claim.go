@@ -39,7 +39,7 @@ func (s *Store) claim(tx *conn, req snapshot.ClaimRequest) (snapshot.ClaimResult
 	}
 	restored := req.Restore && r.epoch == int64(req.Floor)+1
 	if r.epoch > 0 && r.nonce == int64(req.Nonce) && (r.holder == string(req.Holder) || restored) {
-		if r, err = s.current(tx, r); err != nil {
+		if r, err = s.current(tx, r, purpose(req.Restore)); err != nil {
 			return snapshot.ClaimResult{}, err
 		}
 		return claimAgain(tx, req, r)
@@ -68,7 +68,7 @@ func (s *Store) claim(tx *conn, req snapshot.ClaimRequest) (snapshot.ClaimResult
 	if r.owed && !fresh && req.Incarnation == 0 {
 		return snapshot.ClaimResult{Err: snapshot.ErrMissing}, nil
 	}
-	if r, err = s.current(tx, r); err != nil {
+	if r, err = s.current(tx, r, purpose(req.Restore)); err != nil {
 		return snapshot.ClaimResult{}, err
 	}
 	r.epoch = max(r.epoch, int64(req.Floor), nowMS()) + 1

@@ -70,7 +70,9 @@ func (s *Store) each(ctx context.Context, what string, n int, room func(i int) w
 				if slices.Contains(damaged, i) {
 					continue
 				}
-				if out[i], err = f(tx, i); err != nil {
+				if out[i], err = f(tx, i); errors.Is(err, snapshot.ErrBehind) {
+					out[i] = err
+				} else if err != nil {
 					failed = i
 					return err
 				}

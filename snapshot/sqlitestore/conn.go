@@ -34,6 +34,7 @@ func transact(tx *conn, begin string, f func(*conn) error) error {
 // Settings for inTransaction.
 var (
 	existingFile = url.Values{"mode": {"rw"}, "_pragma": {"busy_timeout(5000)"}}
+	readOnlyFile = url.Values{"mode": {"ro"}, "_pragma": {"busy_timeout(5000)"}}
 	// privateFile is for a copy, which is synced when it is complete. Deleted data becomes zeros, which compress.
 	privateFile = url.Values{"mode": {"rw"}, "_pragma": {"journal_mode(MEMORY)", "synchronous(OFF)", "secure_delete(1)"}}
 )
@@ -80,6 +81,7 @@ type pool struct {
 	*sql.DB
 	uri     string
 	pragmas []string
+	keepLog bool       // see whole.go
 	idle    chan *conn // nil stands for a connection that is not open; closed by Close
 	closing sync.Once
 }
@@ -129,6 +131,11 @@ func (p *pool) connect() (*conn, error) {
 	c, err := prepared.Open(p.uri)
 	if err != nil {
 		return nil, err
+	}
+	if p.keepLog {
+		if err := c.KeepLog(); err != nil {
+			return nil, errors.Join(err, c.Close())
+		}
 	}
 	for _, pragma := range p.pragmas {
 		if err := c.Script("PRAGMA " + pragma); err != nil {

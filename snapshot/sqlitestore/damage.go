@@ -117,6 +117,19 @@ func (l *damageLog) incomplete(table string) {
 	}
 }
 
+// names returns the rooms in order.
+func (l *damageLog) names() []wire.RoomID {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Sorted(maps.Keys(l.rooms))
+}
+
+func (l *damageLog) forget(room wire.RoomID) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	delete(l.rooms, room)
+}
+
 func (l *damageLog) inTable(table string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

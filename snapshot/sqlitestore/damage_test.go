@@ -105,6 +105,7 @@ func newSpecimen(t *testing.T) *specimen {
 func dirWith(t *testing.T, file []byte) string {
 	dir := t.TempDir()
 	must(t, os.WriteFile(filepath.Join(dir, FileName), file, 0o600))
+	must(t, os.WriteFile(filepath.Join(dir, FileName+syncedSuffix), nil, 0o600))
 	return dir
 }
 
@@ -142,7 +143,7 @@ func (sp *specimen) play(t *testing.T, file []byte) (harmed, stopped int) {
 	ctx := wait.Context(t)
 	s, err := Open(ctx, dirWith(t, file), Config{})
 	if err != nil {
-		if !strings.Contains(err.Error(), "limpet restore") {
+		if !strings.Contains(err.Error(), "command restore") {
 			t.Error(err)
 		}
 		return len(sp.rooms), len(sp.rooms)
@@ -153,6 +154,8 @@ func (sp *specimen) play(t *testing.T, file []byte) (harmed, stopped int) {
 	if page, _, err := s.List(ctx, "", 1000); err != nil || len(page) != len(sp.rooms) {
 		t.Errorf("%d rooms are listed: %v", len(page), err)
 	}
+	_, err = s.AcceptLoss(ctx)
+	must(t, err)
 	var claims []snapshot.ClaimRequest
 	for i, room := range sp.rooms {
 		if !sp.want[i].Closed {
@@ -306,7 +309,7 @@ func TestBackupSavesWhatIsReadable(t *testing.T) {
 			page--
 		}
 		dir, file := dirWith(t, sp.withPage(page, nil)), filepath.Join(t.TempDir(), "backup")
-		if err := Export(wait.Context(t), dir, nil); err == nil || !strings.Contains(err.Error(), "limpet restore") {
+		if err := Export(wait.Context(t), dir, nil); err == nil || !strings.Contains(err.Error(), "command restore") {
 			t.Errorf("export: %v", err)
 		}
 		host := mustOpen(t, dir)

@@ -29,6 +29,7 @@ type draft struct {
 
 	rewound  bool     // there are later records, which are damaged or follow a gap
 	unusable []record // those records
+	behind   error    // why it is rewound, if it is in a log; it wraps snapshot.ErrBehind
 }
 
 const (

@@ -45,8 +45,11 @@ func openExport(ctx context.Context, dir string) (*export, error) {
 	if err := checkUnused(ctx, path); err != nil {
 		return nil, err
 	}
-	if err := checkSound(ctx, path); isDamage(err) {
-		return nil, fmt.Errorf("%w: repair it with limpet restore first", plain(err))
+	if err := CheckWhole(ctx, dir); err != nil {
+		return nil, err
+	}
+	if err := checkSound(ctx, path); isDamage(err) || errors.Is(err, snapshot.ErrBehind) {
+		return nil, fmt.Errorf("%w: repair it first, with the game's command restore", plain(err))
 	} else if err != nil {
 		return nil, err
 	}

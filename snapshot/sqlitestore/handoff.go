@@ -46,7 +46,7 @@ func (s *Store) handOff(tx *conn, req snapshot.HandOffRequest) (snapshot.HandOff
 	case r.epoch != int64(req.Claim.Epoch) || r.nonce != int64(req.Claim.Nonce):
 		return snapshot.HandOffResult{Err: snapshot.ErrFenced}, nil
 	}
-	if r, err = s.current(tx, r); err != nil {
+	if r, err = s.current(tx, r, req.Seq > 0); err != nil {
 		return snapshot.HandOffResult{}, err
 	}
 	if req.Seq > 0 {

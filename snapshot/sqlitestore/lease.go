@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/storedump"
 	"github.com/limpet-games/limpet/snapshot"
 )
 
@@ -15,15 +16,21 @@ func (s *Store) TakeLease(ctx context.Context, h snapshot.Holder, ttl time.Durat
 	}
 	var taken observedLease
 	var added int64
+	var isFirst bool
 	err := s.changeLease(ctx, ttl, func(tx *conn) error {
 		taken = s.grant(ttl)
 		if err := tx.Exec("DELETE FROM lease WHERE seen < ? AND expires < ?", taken.seen-leaseMarkerTTL.Milliseconds(), taken.seen); err != nil {
 			return err
 		}
 		err := tx.Exec("INSERT INTO lease (holder, expires, seen, spools, logs) VALUES (?1, ?2, ?3, ?3, TRUE) ON CONFLICT DO NOTHING", string(h), taken.expires, taken.seen)
-		added = tx.Changes()
+		if added = tx.Changes(); err == nil && ttl <= storedump.MaxProcessLease {
+			isFirst, err = markInUse(tx)
+		}
 		return err
 	})
+	if err == nil && isFirst {
+		s.checkpoint(ctx)
+	}
 	if err == nil && added == 0 {
 		err = snapshot.ErrLeaseEnded
 	}

@@ -16,6 +16,7 @@ func (s *Store) Load(ctx context.Context, rooms []wire.RoomID) ([]snapshot.LoadR
 			logged, spooled := newReplayed("_logged"), newReplayed("spooled")
 			for i, room := range rooms {
 				r, err := l.readRoom(tx, room)
+				out[i] = r.result()
 				switch {
 				case err != nil:
 				case r.logged:
@@ -23,16 +24,16 @@ func (s *Store) Load(ctx context.Context, rooms []wire.RoomID) ([]snapshot.LoadR
 				case r.spooled:
 					err = spooled.add(tx, i, r)
 				case r.rewound:
-					s.damage.rewound(room)
+					out[i].Err = behindError{s.behindInRows(room)}
 				}
-				if out[i] = r.result(); err != nil {
+				if err != nil {
 					out[i] = snapshot.LoadResult{}
 					if out[i].Err, err = confine(room, err); err != nil {
 						return err
 					}
 				}
 			}
-			if err := logged.complete(out, confine, func() error { return s.logs.replay(tx, logged.drafts, &s.damage, missed) }); err != nil {
+			if err := logged.complete(out, confine, func() error { return s.logs.replay(tx, logged.drafts, &s.behind, missed) }); err != nil {
 				return err
 			}
 			return spooled.complete(out, confine, func() error { return l.replaySpools(tx, spooled.drafts, &s.damage) })
@@ -73,6 +74,9 @@ func (p replayed) complete(out []snapshot.LoadResult, confine confiner, replay f
 		verdict, err := confine(d.claim.Room, unreadable)
 		if err != nil {
 			return err
+		}
+		if verdict == nil && d.behind != nil {
+			verdict = behindError{d.behind}
 		}
 		out[i].Data, out[i].Journal, out[i].Err = d.data, d.journal, verdict
 	}

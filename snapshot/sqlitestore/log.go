@@ -41,12 +41,14 @@ type hostLog struct {
 	clock  func() int64
 	syncer *syncer
 	damage *damageLog
+	behind *damageLog
 	cache  *logCache
 	busy   func(writes int) bool // whether a room should enter the log
 
 	own     atomic.Pointer[ownLog] // nil until a room has entered
 	running sync.WaitGroup         // the goroutines of all that this process has had
 
+	lostOwn atomic.Uint64 // the ID of the last log of this process that has lost batches
 	closing atomic.Bool
 	paused  atomic.Bool
 
@@ -121,7 +123,7 @@ func (h *hostLog) begin(tx *conn) (*ownLog, error) {
 }
 
 // release brings a room's rows up to date, and takes it out of its log. It reports whether the room was in one.
-func (h *hostLog) release(tx *conn, room wire.RoomID) (released bool, err error) {
+func (h *hostLog) release(tx *conn, room wire.RoomID, p purpose) (released bool, err error) {
 	if released, err := h.releaseOwn(tx, room); released || err != nil {
 		return released, err
 	}
@@ -138,8 +140,15 @@ func (h *hostLog) release(tx *conn, room wire.RoomID) (released bool, err error)
 	if err := h.seal(tx, logOf(key)); err != nil {
 		return false, err
 	}
-	if err := h.cache.replaySealed(tx, drafts, h.damage); err != nil {
+	if err := h.cache.replaySealed(tx, drafts, h.behind); err != nil {
 		return false, err
+	}
+	behind := drafts[key].behind
+	if l := h.own.Load(); behind != nil && l != nil && l.id == logOf(key) {
+		h.lostOwn.Store(uint64(l.id))
+	}
+	if behind != nil && p == toContinue {
+		return false, behind
 	}
 	return true, release(tx, "_logged", maps.Values(drafts))
 }

@@ -1,9 +1,11 @@
 package sqlitestore
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -12,6 +14,7 @@ import (
 	"github.com/limpet-games/limpet/internal/sys/invariant"
 	"github.com/limpet-games/limpet/internal/sys/logfile"
 	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/snapshot"
 )
 
 // caseSealed is a case that the simulation should reach.
@@ -47,7 +50,9 @@ type logRecords struct {
 	cursor logfile.Cursor
 	next   uint64 // the number of the next batch
 	byKey  map[int64][]record
-	hasGap bool
+	// sinceGap has the keys with records after the last batch that is missing or malformed. It is nil if there is none.
+	sinceGap map[int64]bool
+	gap      uint64 // the number of the first such batch
 }
 
 func newLogRecords(s logSpan) *logRecords {
@@ -56,12 +61,38 @@ func newLogRecords(s logSpan) *logRecords {
 
 func (r *logRecords) add(log int64, batches []logfile.Batch) {
 	for _, b := range batches {
-		wellFormed := parseRecords(log, b.Data, func(rec record) { r.byKey[rec.key] = append(r.byKey[rec.key], rec) })
-		r.hasGap, r.next = r.hasGap || !wellFormed || b.Number != r.next, b.Number+1
+		if b.Number != r.next {
+			r.noteGap()
+		}
+		wellFormed := parseRecords(log, b.Data, func(rec record) {
+			if r.byKey[rec.key] = append(r.byKey[rec.key], rec); r.sinceGap != nil {
+				r.sinceGap[rec.key] = true
+			}
+		})
+		if !wellFormed {
+			r.noteGap()
+		}
+		r.next = b.Number + 1
 	}
 }
 
-// replayLogs adds the records of their logs to drafts, and reports damage to found.
+func (r *logRecords) noteGap() { r.sinceGap, r.gap = map[int64]bool{}, cmp.Or(r.gap, r.next) }
+
+// mayLack reports whether a batch that the log has lost may be the last with a key.
+func (r *logRecords) mayLack(row logRow, key int64) bool {
+	return r.next <= row.last || r.sinceGap != nil && !r.sinceGap[key]
+}
+
+// lossOf names the file in which the first batch that the log lacks should be.
+func (r *logRecords) lossOf(row logRow) error {
+	name := logfile.Name{Prefix: FileName + logSuffix, Log: row.id, First: row.first}.Path()
+	if cmp.Or(r.gap, r.next) == row.first {
+		return fmt.Errorf("%w: the file %s is missing or unreadable", snapshot.ErrBehind, name)
+	}
+	return fmt.Errorf("%w: the file %s is damaged or cut short, or the next of that log is missing", snapshot.ErrBehind, name)
+}
+
+// replayLogs adds the records of their logs to drafts, and reports the rooms that are behind to found.
 func replayLogs(tx *conn, drafts map[int64]*draft, found *damageLog, read func(logRow) (*logRecords, error)) error {
 	var row logRow
 	var records *logRecords
@@ -74,10 +105,6 @@ func replayLogs(tx *conn, drafts map[int64]*draft, found *damageLog, read func(l
 			if records, err = read(row); err != nil {
 				return err
 			}
-			if records.hasGap || records.next <= row.last {
-				found.add(damagef("a host's log has lost writes"))
-				found.incomplete("_log")
-			}
 		}
 		d := drafts[key]
 		for _, r := range records.byKey[key] {
@@ -85,9 +112,15 @@ func replayLogs(tx *conn, drafts map[int64]*draft, found *damageLog, read func(l
 				d.replay(r, true)
 			}
 		}
-		if d.rewound {
-			found.rewound(d.claim.Room)
+		switch {
+		case records.mayLack(row, key), d.rewound && records.gap != 0:
+			d.rewound, d.behind = true, records.lossOf(row)
+		case d.rewound:
+			d.behind = errJournalDamaged
+		default:
+			continue
 		}
+		found.addRoom(d.claim.Room, false, d.behind)
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"slices"
+	"strings"
 	"strconv"
 	"sync"
 	"testing"
@@ -461,7 +462,9 @@ func TestEveryDamagedSectorOfALogIsReported(t *testing.T) {
 			g.move(100, room)
 		}
 		paths, _ := logFiles(t, g.store)
-		rewound := map[int][]wire.RoomID{0: {"k/r0"}, 3: {"k/r2"}, 4: {"k/r2"}} // those with a later entry
+		// Any room may have had a write in a batch that is lost. One that follows shows whether it had.
+		r0, r1, r2 := g.names[0], g.names[1], g.names[2]
+		behind := map[int][]wire.RoomID{-1: {r0, r1, r2}, 0: {r0}, 1: {r1}, 2: {r0, r1}, 3: {r0, r1, r2}, 4: {r0, r1, r2}}
 		for sector := -1; sector < moves; sector++ {
 			crashed := t.TempDir()
 			must(t, os.CopyFS(crashed, os.DirFS(dir)))
@@ -472,16 +475,24 @@ func TestEveryDamagedSectorOfALogIsReported(t *testing.T) {
 				data[sector*512+sector*13] ^= 4
 				must(t, os.WriteFile(path, data, 0o600))
 			}
-			s := mustOpen(t, crashed)
-			_, err = s.Load(t.Context(), g.names)
-			must(t, errors.Join(err, s.Shut()))
-			repaired, _, err := Repair(t.Context(), crashed)
-			must(t, err)
-			loaded, _ := errors.AsType[*DamageError](s.Damage())
-			for _, found := range []*DamageError{loaded, repaired} {
-				if (found == nil) != (sector == moves-1) || found != nil && !slices.Equal(found.Rewound, rewound[sector]) {
-					t.Errorf("sector %d: %v", sector, found)
+			for range 2 { // the evidence survives a restart
+				s := mustOpen(t, crashed)
+				must(t, s.Verify(t.Context()))
+				named, cause, err := s.Behind(t.Context())
+				if err != nil || !slices.Equal(named, behind[sector]) || cause != nil && !strings.Contains(cause.Error(), filepath.Base(path)) {
+					t.Errorf("sector %d: %v are behind: %v, %v", sector, named, cause, err)
 				}
+				for _, room := range behind[sector] {
+					claimed, err := s.Claim(t.Context(), []snapshot.ClaimRequest{{Room: room, Holder: "h#2/1", Nonce: 9, Mode: wire.ModeJoinOrCreate}})
+					if err != nil || !errors.Is(claimed[0].Err, snapshot.ErrBehind) {
+						t.Errorf("sector %d: the claim of %s ends with %v, %v", sector, room, claimed[0].Err, err)
+					}
+				}
+				must(t, errors.Join(s.tidy(t.Context(), true), s.Damage(), s.Shut()))
+			}
+			repaired, _, err := Repair(t.Context(), crashed)
+			if err != nil || (repaired == nil) != (sector == moves-1) || repaired != nil && !slices.Equal(repaired.Rewound, behind[sector]) {
+				t.Errorf("sector %d: %v, %v", sector, repaired, err)
 			}
 		}
 	})

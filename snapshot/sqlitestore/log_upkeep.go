@@ -228,7 +228,7 @@ func (s *Store) retire(ctx context.Context, log int64) error {
 			var key int64 // the room may have entered another log since
 			err := tx.QueryRow("SELECT coalesce((SELECT key FROM _logged WHERE name = ?), 0)", string(room)).Scan(&key)
 			if err == nil && logOf(key) == log {
-				_, err = s.hostLog.release(tx, room)
+				_, err = s.hostLog.release(tx, room, toContinue)
 			}
 			return err
 		})

@@ -37,7 +37,7 @@ func (s *Store) mend(tx *conn, req snapshot.MendRequest) (res snapshot.MendResul
 	if verdict, err := checkClaim(tx, req.Claim, false); verdict != nil || err != nil {
 		return snapshot.MendResult{Err: verdict}, err
 	}
-	if _, err := s.release(tx, req.Claim.Room); err != nil {
+	if _, err := s.release(tx, req.Claim.Room, toReplace); err != nil {
 		return res, err
 	}
 	if req.Entry > 0 {

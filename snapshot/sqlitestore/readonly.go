@@ -75,8 +75,8 @@ func isNotWritable(err error) bool {
 
 // unused reports whether no process has the database open, or crashed while it did.
 func unused(path string) bool {
-	_, err := os.Stat(path + "-wal")
-	return errors.Is(err, fs.ErrNotExist)
+	log, err := os.Stat(path + "-wal")
+	return errors.Is(err, fs.ErrNotExist) || err == nil && log.Size() == 0
 }
 
 // connectReadOnly connects and checks the database's schema.

@@ -10,15 +10,17 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"time"
 
 	sqlite3 "modernc.org/sqlite/lib"
 )
 
 // Repair replaces a damaged store with a sound one that has all of its readable data. It returns the damage, and the name
-// under which it keeps the old database. A sound store is left as it is, and has neither. If hosts use the store, the error
+// under which it keeps the old database. A sound store has neither, and only takes in its logs. If hosts use the store, the error
 // wraps [ErrInUse]. Repair needs the disk space for a copy, and has no default timeout.
 //
-// A room that is lost keeps a record without state, so that it never starts empty.
+// A room that is lost keeps a record without state, so that it never starts empty. No room of the new store starts before its
+// [storeloss.Record] is settled.
 func Repair(ctx context.Context, dir string) (damage *DamageError, kept string, err error) {
 	found := new(damageLog)
 	if kept, err = repair(ctx, dir, found); err != nil {
@@ -35,6 +37,9 @@ func repair(ctx context.Context, dir string, found *damageLog) (kept string, err
 	}
 	if err := checkPresent(path, true); err != nil {
 		return "", err
+	}
+	if isAlone(ctx, path) {
+		found.add(errAlone)
 	}
 	if err := checkUnused(ctx, path); err != nil {
 		return "", err
@@ -67,7 +72,13 @@ func repair(ctx context.Context, dir string, found *damageLog) (kept string, err
 	}
 	defer func() { _ = os.Remove(temp) }() // unless it has been renamed
 	if found.err() == nil {
-		return "", nil
+		return "", retireLogs(ctx, path)
+	}
+	err = inTransaction(ctx, temp, existingFile, func(tx *conn) error {
+		return recordLoss(tx, time.Now(), "a restore has repaired the store, and has not ended")
+	})
+	if err != nil {
+		return "", err
 	}
 	return install(ctx, temp, path)
 }

@@ -109,12 +109,13 @@ func (l layout) readRoom(q *conn, room wire.RoomID) (row, error) {
 	return r, nil
 }
 
-// current brings a room's rows up to date, cuts a damaged journal to its intact part, and returns the result.
-func (s *Store) current(tx *conn, r row) (_ row, err error) {
+// current brings a room's rows up to date, and returns the result. To replace the room's state, it cuts a damaged journal to its
+// intact part.
+func (s *Store) current(tx *conn, r row, p purpose) (_ row, err error) {
 	if r.epoch == 0 { // there is nothing to release from, and nothing to cut
 		return r, nil
 	}
-	if released, err := s.release(tx, r.name); err != nil {
+	if released, err := s.release(tx, r.name, p); err != nil {
 		return r, err
 	} else if released {
 		if r, err = readRoom(tx, r.name); err != nil {
@@ -122,8 +123,9 @@ func (s *Store) current(tx *conn, r row) (_ row, err error) {
 		}
 	}
 	if r.rewound {
-		s.damage.rewound(r.name)
-		err = cutJournal(tx, r)
+		if err = s.behindInRows(r.name); p == toReplace {
+			err = cutJournal(tx, r)
+		}
 	}
 	return r, err
 }

@@ -44,7 +44,7 @@ func (s *Store) Close(ctx context.Context, reqs []snapshot.CloseRequest) ([]erro
 		if verdict, err := checkClaim(tx, c, true); verdict != nil || err != nil {
 			return verdict, err
 		}
-		if _, err := s.release(tx, c.Room); err != nil {
+		if _, err := s.release(tx, c.Room, toReplace); err != nil {
 			return nil, err
 		}
 		err := tx.Exec("UPDATE room SET closed = ?, base = 0, noted = 0, note = NULL, data = NULL, prev = NULL WHERE name = ? AND closed = 0", nowMS(), string(c.Room))

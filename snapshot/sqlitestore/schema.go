@@ -109,10 +109,13 @@ func checkVersion(have int) error {
 }
 
 // Beat implements [snapshot.Store]. It returns the store ID, which is generated with the file. The file loses no committed
-// writes while the machine runs, so heartbeats are not stored, and the server never changes. Beat fails if the file was
-// removed or replaced.
+// writes while the machine runs, so heartbeats are not stored. The server changes only if somebody has removed this
+// process's log, so that its rooms are saved again. Beat fails if the file was removed or replaced.
 func (s *Store) Beat(ctx context.Context, _ string, n uint64) (snapshot.Beat, error) {
 	b := snapshot.Beat{Last: n, Time: time.Now().Round(0), Server: "local"}
+	if s.hostLog != nil && s.hostLog.lostOwn.Load() != 0 {
+		b.Server = fmt.Sprint("local without log ", s.hostLog.lostOwn.Load())
+	}
 	if err := s.view(ctx, func(c *conn) error { return c.QueryRow("SELECT value FROM mark").Scan(&b.Mark) }); err != nil {
 		return snapshot.Beat{}, fmt.Errorf("read store ID: %w", err)
 	}

@@ -27,6 +27,9 @@
 //     the last commit before a crash passes for a write that was never confirmed.
 //   - The file limpet.db-synced notes how far the store was at a recent sync. It reveals a missing database, and a log that
 //     is damaged or removed.
+//   - The database says whether it is in use, which reveals a copy without its other files; see whole.go.
+//
+// A room that lacks its latest writes does not start; see behind.go.
 //
 // If a table that all rooms share is damaged, such as the leases, the store replaces it with its readable rows, so that the
 // other rooms keep running. SQLite cannot reach the rows below a damaged page, so the store reads the pages itself
@@ -34,6 +37,7 @@
 package sqlitestore
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -62,7 +66,7 @@ const (
 	// leaseMarkerTTL is how long an ended lease's row is kept, so that its name is rejected.
 	leaseMarkerTTL = 7 * 24 * time.Hour
 	// tombstone is how long a closed room's row is kept.
-	tombstone = 7 * 24 * time.Hour
+	tombstone = snapshot.TombstonesKept
 	// batch is the maximum number of rooms per change, which limits how long other writers wait.
 	batch = 128
 )
@@ -91,6 +95,7 @@ type Store struct {
 	upkeep  upkeep
 
 	damage   damageLog
+	behind   damageLog      // its rooms may have been mended since
 	nextMend chan time.Time // when the shared tables may be checked again; empty while they are
 
 	observed observedLeases
@@ -124,14 +129,14 @@ func open(ctx context.Context, dir string, cfg Config) (*Store, error) {
 	}
 	noted, used, err := notedProgress(s.path)
 	if err == nil {
-		err = checkPresent(s.path, used)
+		err = cmp.Or(checkPresent(s.path, used), CheckWhole(ctx, dir))
 	}
 	if err != nil {
 		return nil, err
 	}
 	s.syncer = newSyncer(s.syncLog)
 	s.hostLog = &hostLog{
-		prefix: s.logs.prefix, clock: func() int64 { return s.clock() }, syncer: s.syncer, damage: &s.damage, cache: &s.logs,
+		prefix: s.logs.prefix, clock: func() int64 { return s.clock() }, syncer: s.syncer, damage: &s.damage, behind: &s.behind, cache: &s.logs,
 		busy: func(writes int) bool { return writes >= busyWrites }, writes: map[wire.RoomID]int{},
 	}
 	s.write, s.upkeep.began = &writer{turn: make(chan struct{}, 1), log: s.hostLog, syncer: s.syncer}, time.Now()
@@ -166,7 +171,7 @@ func (s *Store) prepare(ctx context.Context, noted progress, used bool) error {
 		err = s.checkProgress(ctx, noted)
 	}
 	if isDamage(err) || hasCode(err, sqlite3.SQLITE_NOTADB) {
-		return fmt.Errorf("%w: run limpet restore", err)
+		return fmt.Errorf("%w: run the game's command restore", err)
 	}
 	if err != nil {
 		return err
@@ -185,7 +190,7 @@ func newStore(dir string, cfg Config) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{cfg: cfg, path: path, clock: nowMS, damage: damageLog{limit: maxDamagedRooms}, nextMend: make(chan time.Time, 1)}
+	s := &Store{cfg: cfg, path: path, clock: nowMS, damage: damageLog{limit: maxDamagedRooms}, behind: damageLog{limit: maxLogged}, nextMend: make(chan time.Time, 1)}
 	s.nextMend <- time.Time{}
 	s.logs.prefix, s.logs.spans = path+logSuffix, map[logSpan]*cachedLog{}
 	s.observed.all = recent.NewMap[snapshot.Holder, observedLease](maxObservedLeases)
@@ -213,6 +218,9 @@ func usable(dir, path string) error {
 	return err
 }
 
+// limitLog shrinks the write-ahead log after a long read has let it grow, and empties it at the last close.
+const limitLog = "journal_size_limit(16777216)"
+
 // connect prepares a connection pool. The write-ahead log lets readers run concurrently with the writer. With
 // synchronous=NORMAL, a commit survives a process crash immediately, and a power failure after the log's next sync,
 // which is the syncer's job. FULL would sync under the write lock, and could not repair the log after a failed sync.
@@ -220,10 +228,14 @@ func connect(path string, busyTimeout time.Duration, conns int) (*pool, error) {
 	q := url.Values{
 		"_txlock": {"immediate"},
 		"_pragma": {fmt.Sprintf("busy_timeout(%d)", busyTimeout.Milliseconds()), "journal_mode(WAL)", "synchronous(NORMAL)",
-			"wal_autocheckpoint(4000)",      // a page that changes often is copied to the file only once in that many
-			"journal_size_limit(16777216)"}, // a long read lets the log grow
+			"wal_autocheckpoint(4000)", // a page that changes often is copied to the file only once in that many
+			limitLog},
 	}
-	return newPool(path, q, conns)
+	p, err := newPool(path, q, conns)
+	if err == nil {
+		p.keepLog = true
+	}
+	return p, err
 }
 
 func uriOf(path, query string) string {
@@ -273,7 +285,10 @@ func plain(err error) error {
 // Shut syncs the database, and closes its connections.
 func (s *Store) Shut() (err error) {
 	if s.write != nil {
-		err = errors.Join(s.closeLog(), s.syncer.close(), s.wal.Close(), s.write.Close())
+		if err = s.closeLog(); err == nil && s.file != nil {
+			s.markIfUnused()
+		}
+		err = errors.Join(err, s.syncer.close(), s.wal.Close(), s.write.Close())
 	}
 	err = errors.Join(err, s.read.Close())
 	if err != nil {

@@ -85,15 +85,20 @@ func notedProgress(database string) (p progress, used bool, err error) {
 	return p, true, err
 }
 
-// checkProgress reports damage if the database is behind a note that was read before it was opened.
+// checkProgress records a loss if the database is behind a note that was read before it was opened. The next note hides it.
 func (s *Store) checkProgress(ctx context.Context, noted progress) error {
-	return s.view(ctx, func(c *conn) error {
-		now, err := readProgress(c)
-		if err == nil && now.id == noted.id && now.renewed < noted.renewed && !s.damage.inTable("lease") {
-			s.damage.add(damagef("it has lost writes that were synced by %s: its log was damaged or removed, or it is an older copy",
-				time.UnixMilli(noted.renewed).UTC().Format(time.RFC3339)))
-		}
+	var now progress
+	err := s.view(ctx, func(c *conn) (err error) {
+		now, err = readProgress(c)
 		return err
+	})
+	if err != nil || now.id != noted.id || now.renewed >= noted.renewed || s.damage.inTable("lease") {
+		return err
+	}
+	lacks := time.UnixMilli(noted.renewed).UTC()
+	return s.change(ctx, func(tx *conn) error {
+		return recordLoss(tx, lacks, fmt.Sprintf("%[1]s lacks writes that were synced by %[2]s: it is an older copy, or %[1]s-wal was damaged or removed",
+			FileName, lacks.Format(time.RFC3339)))
 	})
 }
 

@@ -5,11 +5,11 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/storeloss"
 	"github.com/limpet-games/limpet/internal/testkit/simdisk"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -144,11 +144,13 @@ func TestDamagedLogIsReported(t *testing.T) {
 			log, err := os.ReadFile(path)
 			log[len(log)*3/4] ^= flip
 			must(t, errors.Join(err, os.WriteFile(path, log, 0o600)))
-			next := mustOpen(t, crashed)
-			if err := next.Damage(); (err != nil && strings.Contains(err.Error(), "lost writes")) != (flip == 1) {
-				t.Errorf("with %d wrong bits: %v", flip, err)
+			for range 2 { // the first start overwrites the note
+				next := mustOpen(t, crashed)
+				if loss, err := storeloss.Read(t.Context(), next); err != nil || (loss.Older && !loss.Settled) != (flip == 1) {
+					t.Errorf("with %d wrong bits: %+v, %v", flip, loss, err)
+				}
+				must(t, next.Shut())
 			}
-			must(t, next.Shut())
 		}
 	})
 }

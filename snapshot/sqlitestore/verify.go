@@ -17,11 +17,11 @@ const (
 )
 
 // Verify checks the structure of the file and every room, while the store is in use, and adds what it finds to
-// [Store.Damage]. It works for at most a fifth of the time, and has no default timeout. An error means that it could not finish.
+// [Store.Damage] and [Store.Behind]. It works for at most a fifth of the time, and has no default timeout. An error means that it could not finish.
 func (s *Store) Verify(ctx context.Context) error {
 	job := pace.Start(verifySlice, pace.Times(verifyRest, time.Second))
 	proceed := func() bool { return job.Rest(ctx) }
-	for _, step := range []func(context.Context, func() bool) error{s.verifyPages, s.verifyRooms} {
+	for _, step := range []func(context.Context, func() bool) error{s.verifyLogs, s.verifyPages, s.verifyRooms} {
 		if err := step(ctx, proceed); isDamage(err) {
 			s.damage.add(err)
 		} else if err != nil {
@@ -29,6 +29,10 @@ func (s *Store) Verify(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+func (s *Store) verifyLogs(ctx context.Context, _ func() bool) error {
+	return s.findBehindInLogs(ctx, &s.behind)
 }
 
 // verifyPages reads the file in one transaction, which lets the log grow. So it leaves the index of rooms to verifyRooms.
@@ -75,7 +79,7 @@ func (s *Store) verifyRooms(ctx context.Context, proceed func() bool) error {
 						return err
 					}
 				case r.rewound:
-					s.damage.rewound(room)
+					_ = s.behindInRows(room) // nobody has asked for the room
 				}
 				if err == nil && r.witness.behind(r.version()) {
 					unwitnessed = append(unwitnessed, room)

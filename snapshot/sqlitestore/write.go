@@ -93,7 +93,11 @@ func (s *Store) writeRows(tx *conn, w *write) (verdict, err error) {
 	if verdict != nil || err != nil { // an outdated claim must not seal its successor's log
 		return verdict, err
 	}
-	if released, err := s.release(tx, w.claim.Room); err != nil {
+	if released, err := s.release(tx, w.claim.Room, w.seq > d.seq); errors.Is(err, snapshot.ErrBehind) && w.seq == 0 {
+		return fmt.Errorf("%w: %s", snapshot.ErrGap, err.Error()), nil
+	} else if errors.Is(err, snapshot.ErrBehind) { // a repeated save
+		return nil, nil
+	} else if err != nil {
 		return nil, err
 	} else if released {
 		if d, verdict, err = readDraft(tx, w.claim); verdict != nil || err != nil {
@@ -109,8 +113,8 @@ func (s *Store) writeRows(tx *conn, w *write) (verdict, err error) {
 
 // release brings a room's rows up to date, and reports whether they may have changed. It must precede any use of the room's
 // checkpoint or journal, and any change of its claim.
-func (s *Store) release(tx *conn, room wire.RoomID) (released bool, err error) {
-	if released, err := s.hostLog.release(tx, room); released || err != nil {
+func (s *Store) release(tx *conn, room wire.RoomID, p purpose) (released bool, err error) {
+	if released, err := s.hostLog.release(tx, room, p); released || err != nil {
 		return released, err
 	}
 	return s.releaseFromSpool(tx, room)

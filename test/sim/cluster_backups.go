@@ -57,7 +57,14 @@ func (*clusterBackups) kinds(*process) []rooms.Kind { return nil }
 // startingBackups has, by the value of --backup-dir, the function that makes a host's agent. Simulations run side by side.
 var startingBackups sync.Map
 
+// bucketsOfHosts has, by the same value, the function that reads a host's newest backup.
+var bucketsOfHosts sync.Map
+
 func init() {
+	roomd.NewestBackup = func(ctx context.Context, cfg roomd.BackupConfig) (storeloss.Backup, error) {
+		r, _ := bucketsOfHosts.Load(cfg.Dir)
+		return offsite.NewestOfCluster(ctx, r.(remote.Repository), cfg.Store)
+	}
 	roomd.NewBackups = func(cfg roomd.BackupConfig) (roomd.Backups, error) {
 		start, _ := startingBackups.LoadAndDelete(cfg.Dir)
 		return start.(func(roomd.BackupConfig) roomd.Backups)(cfg), nil
@@ -72,13 +79,14 @@ func (s *simulation) backupFlags(p *process) []string {
 			dir, err := os.MkdirTemp(s.dir, "backup-")
 			mustWork(err)
 			startingBackups.Store(dir, func(cfg roomd.BackupConfig) roomd.Backups { return w.newAgent(p, cfg) })
+			bucketsOfHosts.Store(dir, remote.Repository{Bucket: hostBucket{w, p}, Key: w.backupKey()})
 			return []string{"--backup-to", filepath.Join(s.dir, "bucket"), "--backup-dir", dir, "--backup-every", backupInterval.String()}
 		}
 	}
 	return nil
 }
 
-func (w *clusterBackups) newAgent(p *process, cfg roomd.BackupConfig) *hosted.Agent {
+func (w *clusterBackups) backupKey() remote.Key {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.key == (remote.Key{}) {
@@ -86,6 +94,12 @@ func (w *clusterBackups) newAgent(p *process, cfg roomd.BackupConfig) *hosted.Ag
 		w.key, err = remote.NewKey()
 		mustWork(err)
 	}
+	return w.key
+}
+
+func (w *clusterBackups) newAgent(p *process, cfg roomd.BackupConfig) *hosted.Agent {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	w.agents[p] = hosted.New(hosted.Config{
 		Node: cfg.Node, Store: watchedStore{cfg.Store.(*memstore.Client), w}, To: offsite.Destination(cfg.To), Bucket: hostBucket{w, p}, Key: w.key,
 		Every: cfg.Every, Keep: time.Minute, Dir: datadir.Dir(cfg.Dir), Log: cfg.Log, IsHeld: cfg.IsHeld,
@@ -281,7 +295,7 @@ func (w *clusterBackups) verifyHead(last remote.Manifest) remote.Manifest {
 // checkIsWhole returns an error if the restored copy of the store with an ID has the record of a loss that is not settled.
 func checkIsWhole(ctx context.Context, dir string, id uint32) error {
 	return backup.WithTables(ctx, dir, func(store snapshot.Tables) error {
-		loss, _, err := storeloss.Read(ctx, store)
+		loss, err := storeloss.Read(ctx, store)
 		if loss.IsOpen(id) {
 			return errors.New("it is of a store that has lost data")
 		}

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/client"
-	"github.com/limpet-games/limpet/internal/backup/refill"
+	"github.com/limpet-games/limpet/internal/backup/merge"
 	"github.com/limpet-games/limpet/internal/storedump"
 	"github.com/limpet-games/limpet/internal/testkit/dumptest"
 	"github.com/limpet-games/limpet/rooms"
@@ -123,7 +123,7 @@ func (s *refillScript) restore() {
 			do()
 			return nil
 		})
-		_, err := refill.Run(s.t.Context(), store, s.backup, func(refill.Result) {})
+		_, err := merge.Run(s.t.Context(), store, merge.Backup{Source: s.backup}, func(merge.Result) {})
 		if err == nil {
 			return
 		}

@@ -6,7 +6,7 @@
 //   - The table has the cluster's claim on the bucket, so a new leader continues at once.
 //   - A leader adds each backup to that claim before it writes the manifest, and only while the table names it. So one that
 //     was replaced begins no further manifest, and its successor knows the last.
-//   - A Redis that has lost its data has no claim. Its backups would hide the good ones, so the hosts make none.
+//   - A Redis that has lost its data has no claim. After accept-loss, its hosts watch the bucket like a restored server.
 package hosted
 
 import (

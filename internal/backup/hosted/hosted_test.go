@@ -17,6 +17,7 @@ import (
 	"github.com/limpet-games/limpet/internal/backup/check"
 	"github.com/limpet-games/limpet/internal/backup/offsite"
 	"github.com/limpet-games/limpet/internal/backup/remote"
+	"github.com/limpet-games/limpet/internal/storeloss"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/internal/testkit/membucket"
 	"github.com/limpet-games/limpet/internal/testkit/memstore"
@@ -176,6 +177,20 @@ func TestHeldHostGoesLast(t *testing.T) {
 	})
 }
 
+func (w *world) acceptLoss() {
+	ctx := context.Background()
+	mark, _, err := w.store.Identify(ctx)
+	must(w.t, errors.Join(err, storeloss.RaiseStamp(ctx, w.store, 0, storeloss.StampOf(time.Now()))))
+	_, err = storeloss.Update(ctx, w.store, func(l *storeloss.Loss) error {
+		if !l.IsOpen(storeloss.ID(mark)) {
+			w.t.Error("no loss is recorded")
+		}
+		l.Settle(storeloss.ID(mark), time.Now())
+		return nil
+	})
+	must(w.t, err)
+}
+
 func TestEmptiedRedisIsNotBackedUp(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		a, b := w.start("a#1"), w.start("b#1")
@@ -183,11 +198,11 @@ func TestEmptiedRedisIsNotBackedUp(t *testing.T) {
 		good, _ := w.head()
 		w.store.Flush()
 		time.Sleep(10 * time.Minute)
-		if id, _ := w.head(); id != good || !a.Status().OtherServer || !b.Status().OtherServer {
+		if id, _ := w.head(); id != good || !strings.Contains(a.Status().Error, "lacks confirmed") || a.Status().Error != b.Status().Error {
 			t.Fatalf("the newest backup is %s, not %s; the hosts report %+v", id, good, a.Status())
 		}
-		must(t, Send(t.Context(), w.store, TakeOver))
-		time.Sleep(remote.Interval + 2*poll)
+		w.acceptLoss()
+		time.Sleep(3*remote.Interval + remote.Grace)
 		w.wantHead(a.Status().Host, 2)
 	})
 }
@@ -218,7 +233,7 @@ func TestImportedRedisContinuesOnceTheOriginalIsSilent(t *testing.T) {
 	}
 }
 
-func TestLostClaimCostsOnlyAWatch(t *testing.T) {
+func TestOlderRedisIsNotBackedUp(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		a := w.start("a#1")
 		time.Sleep(30 * time.Second)
@@ -227,7 +242,13 @@ func TestLostClaimCostsOnlyAWatch(t *testing.T) {
 		a.stop()
 		w.store.Rollback(earlier)
 		w.start("b#1")
-		time.Sleep(Patience + remote.Interval + remote.Grace + 30*time.Second)
+		good, _ := w.head()
+		time.Sleep(10 * time.Minute)
+		if id, _ := w.head(); id != good {
+			t.Fatalf("the newest backup is %s, not %s", id, good)
+		}
+		w.acceptLoss()
+		time.Sleep(remote.Interval + poll)
 		w.wantHead("b", 2)
 	})
 }

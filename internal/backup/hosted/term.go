@@ -15,6 +15,7 @@ import (
 	"github.com/limpet-games/limpet/internal/backup/check"
 	"github.com/limpet-games/limpet/internal/backup/offsite"
 	"github.com/limpet-games/limpet/internal/backup/remote"
+	"github.com/limpet-games/limpet/internal/storeloss"
 	"github.com/limpet-games/limpet/internal/supervisor"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/internal/sys/retry"
@@ -198,15 +199,42 @@ func (t *term) resumeStanding(ctx context.Context) error {
 	if _, isDamaged := errors.AsType[*remote.DamageError](err); err != nil && !isDamaged {
 		return err
 	}
-	// In both cases the maker of the head may still run, so the cluster first watches the bucket, like a restored server.
+	// In these cases the maker of the head may still run, so the cluster first watches the bucket, like a restored server.
 	if identity := remote.IdentityOf(t.cfg.Dir); m.Identity() == identity { // serve has backed this Redis up, or Redis has lost the claim
 		return standing.Inherit(dir, head, identity)
 	}
-	imported, err := t.cfg.Store.Imported(ctx)
-	if isNew && imported {
+	if !isNew {
+		return nil
+	}
+	switch mayContinue, err := t.mayContinueOthers(ctx); {
+	case err != nil:
+		return err
+	case mayContinue:
 		return standing.Inherit(dir, head, "")
 	}
-	return err
+	return nil
+}
+
+// mayContinueOthers reports whether an operator has decided that the store takes the place of the one in the bucket. While that is
+// open it fails, so that the attempt after accept-loss goes on.
+func (t *term) mayContinueOthers(ctx context.Context) (bool, error) {
+	store := t.cfg.Store
+	if imported, err := store.Imported(ctx); imported || err != nil {
+		return imported, err
+	}
+	newest, err := offsite.NewestOfCluster(ctx, remote.Repository{Bucket: t.cfg.Bucket, Key: t.cfg.Key}, store)
+	if err == nil {
+		_, err = storeloss.Check(ctx, store, newest)
+	}
+	if err != nil {
+		return false, err
+	}
+	mark, _, err := store.Identify(ctx)
+	if err != nil {
+		return false, err
+	}
+	loss, err := storeloss.Read(ctx, store)
+	return loss.IsAccepted(storeloss.ID(mark)), err
 }
 
 // announce adds a backup to the cluster's claim, before its manifest is written.

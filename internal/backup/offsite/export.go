@@ -44,7 +44,7 @@ func Export(ctx context.Context, to Destination, cfg ExportConfig) error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", to, err)
 	}
-	damage, err := cfg.export(ctx, to)
+	damage, err := cfg.export(ctx, to, !to.HasOwnKey())
 	_ = lock.Close() // it is empty
 	switch {
 	case err != nil && isNew: // it must not look like a backup
@@ -72,7 +72,7 @@ func (d Destination) checkExport(data datadir.Dir) (isNew bool, err error) {
 	return false, nil
 }
 
-func (cfg ExportConfig) export(ctx context.Context, to Destination) (damage *sqlitestore.DamageError, err error) {
+func (cfg ExportConfig) export(ctx context.Context, to Destination, isNew bool) (damage *sqlitestore.DamageError, err error) {
 	key, err := to.ownKeyOrNew()
 	if err != nil {
 		return nil, err
@@ -88,6 +88,7 @@ func (cfg ExportConfig) export(ctx context.Context, to Destination) (damage *sql
 	uploads := remote.Config{
 		Repository: remote.Repository{Bucket: bucket.Dir(to), Key: key}, Exclusive: true, Dir: scratch, Store: filepath.Join(scratch, datadir.Store),
 		Every: remote.Interval, Keep: DefaultKeep, Server: ServerName(cmp.Or(cfg.Dir, datadir.Dir(cfg.Store))), Log: zerolog.Nop(), Files: cfg.files,
+		Guard: readingGuard{guard{redis: cfg.Redis, dir: cfg.Store}, to},
 	}
 	if cfg.Redis != nil {
 		m := newRedisCopy(cfg.Redis, uploads.Store, uploads.Log)
@@ -96,15 +97,16 @@ func (cfg ExportConfig) export(ctx context.Context, to Destination) (damage *sql
 	} else if damage, err = copyStore(ctx, cfg.Store, uploads.Store); err != nil {
 		return nil, err
 	}
+	if damage != nil && len(damage.Rewound) > 0 && !isNew { // it would take the place of a backup that may have more of those rooms
+		return nil, fmt.Errorf("%s\nnothing was backed up: to keep what is readable, name a new directory", damage.Error())
+	}
 	if damage != nil {
 		for _, room := range slices.Concat(damage.Lost, damage.Rewound) {
 			uploads.Damaged = append(uploads.Damaged, string(room))
 		}
 		uploads.Damaged = append(uploads.Damaged, damage.Tables...)
 	}
-	if _, err = remote.NewUploader(uploads).Once(ctx); errors.Is(err, remote.ErrOtherStore) {
-		err = fmt.Errorf("the Redis has lost data or was replaced since the last backup in %s: if it is right, name a new directory", to)
-	}
+	_, err = remote.NewUploader(uploads).Once(ctx)
 	return damage, err
 }
 

@@ -156,45 +156,44 @@ func TestBackupsThatAreNoLongerMadeExpire(t *testing.T) {
 	})
 }
 
-func TestRedisThatHasLostDataIsNotBackedUp(t *testing.T) {
-	settle := func(s *server, redis *memstore.Store) {
-		must(s.t, storeloss.Record{Store: storeloss.ID("other"), Settled: true}.Write(s.t.Context(), redis, 1))
-	}
-	takeOver := func(s *server, _ *memstore.Store) {
-		_, err := TakeOver(s.dir)
-		must(s.t, err)
-	}
-	for name, c := range map[string]struct {
-		to       Destination
-		recorded bool
-		end      func(*server, *memstore.Store)
-	}{
-		"until it is restored":                   {"", true, settle},
-		"in a bucket":                            {Destination(t.TempDir()), true, settle},
-		"unnoticed, until an operator says so":   {"", false, takeOver},
-		"unnoticed, in a bucket, until she does": {Destination(t.TempDir()), false, takeOver},
+func TestRedisThatIsBehindIsNotBackedUp(t *testing.T) {
+	for name, lose := range map[string]func(*memstore.Store, *memstore.Snapshot){
+		"without a shard": func(redis *memstore.Store, _ *memstore.Snapshot) { redis.SetMark("other") },
+		"emptied":         func(redis *memstore.Store, _ *memstore.Snapshot) { redis.Flush() },
+		"older":           (*memstore.Store).Rollback,
 	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				s, redis := newServer(t), memstore.New()
-				s.start(c.to, redis)
-				s.wantRecent()
-				whole := len(s.list())
-				redis.SetMark("other") // as by the loss of a shard
-				if c.recorded {
-					must(t, storeloss.Record{Store: storeloss.ID("other")}.Write(t.Context(), redis, 0))
-				}
-				time.Sleep(3 * remote.Interval)
-				s.stop()
-				s.start(c.to, redis)
-				if all := s.list(); len(all) != whole || !strings.Contains(s.Status().Error, "has lost data") {
-					t.Fatalf("there are %d backups, after %d: %+v", len(all), whole, s.Status())
-				}
-				c.end(s, redis)
-				time.Sleep(2 * remote.Interval)
-				s.wantRecent()
+		for _, to := range []Destination{"", Destination(t.TempDir())} {
+			t.Run(name, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					s, redis, ctx := newServer(t), memstore.New(), t.Context()
+					s.start(to, redis)
+					earlier := redis.Snapshot()
+					time.Sleep(remote.Interval)
+					s.wantRecent()
+					whole := len(s.list())
+					lose(redis, earlier)
+					beat, err := redis.Beat(ctx, "host", 1)
+					must(t, err)
+					time.Sleep(3 * remote.Interval)
+					s.stop()
+					s.start(to, redis)
+					if all := s.list(); len(all) != whole || !strings.Contains(s.Status().Error, "lacks confirmed writes") {
+						t.Fatalf("there are %d backups, after %d: %+v", len(all), whole, s.Status())
+					}
+					must(t, storeloss.RaiseStamp(ctx, redis, 0, storeloss.StampOf(time.Now())))
+					_, err = storeloss.Update(ctx, redis, func(l *storeloss.Loss) error {
+						if id := storeloss.ID(beat.Mark); !l.IsOpen(id) || l.Older != (name == "older") {
+							t.Errorf("the record is %+v", l.Record)
+						}
+						l.Settle(storeloss.ID(beat.Mark), time.Now())
+						return nil
+					})
+					must(t, err)
+					time.Sleep(2 * remote.Interval)
+					s.wantRecent()
+				})
 			})
-		})
+		}
 	}
 }
 

@@ -23,10 +23,8 @@ import (
 // Redis is what backups need of a store that is not the embedded one.
 type Redis interface {
 	storedump.Live
-	snapshot.Tables
-	// Identify returns the store's [snapshot.Beat.Mark], and the ID of the store with which it was last filled, if any. It
-	// changes nothing.
-	Identify(context.Context) (mark, imported string, err error)
+	storeloss.Store
+	storeloss.Identified
 }
 
 const (
@@ -70,12 +68,8 @@ func originOf(ctx context.Context, store Redis) (backup.Origin, error) {
 	if err != nil {
 		return backup.Origin{}, fmt.Errorf("copy from Redis: %w", err)
 	}
-	loss, _, err := storeloss.Read(ctx, store)
-	if err != nil {
-		return backup.Origin{}, fmt.Errorf("copy from Redis: %w", err)
-	}
-	id := storeloss.ID(mark)
-	return backup.Origin{Store: id, Import: imported, AwaitsRestore: loss.IsOpen(id), IsSettled: loss.Store == id && loss.Settled}, nil
+	_, err = checkNoLoss(ctx, store)
+	return backup.Origin{Store: storeloss.ID(mark), Import: imported}, err
 }
 
 // redisLasting provides the bans and the records of deleted users in Redis.

@@ -61,6 +61,7 @@ func New(cfg Config) (*Service, error) {
 	uploads := remote.Config{
 		Dir: dir.Path(datadir.Remote), Every: Interval(cfg.Every), Keep: cfg.Keep,
 		Log: cfg.Log, Server: cmp.Or(cfg.Server, ServerName(dir)), Files: s.files, Announce: cfg.Announce,
+		Guard: guard{cfg.Redis, s.store, cfg.Log}, Lineage: remote.LineageOf(dir),
 	}
 	use := s.useDestination
 	if cfg.To == "" {

@@ -25,7 +25,7 @@ func (p *Plan) download(ctx context.Context) error {
 	if m.Server != offsite.ServerName(p.req.Dir) && !p.req.RoomsOnly {
 		p.notes.Addf("This backup was made by %s.", display.Printable(m.Server))
 	}
-	p.made = origin{server: m.Server, time: p.Backup.Time}
+	p.made = origin{server: m.Server, time: p.Backup.Time, stamp: m.Stamp}
 	if err := p.downloadSecrets(ctx, m, p.staging); err != nil {
 		return err
 	}

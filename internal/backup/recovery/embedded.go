@@ -4,14 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
-	"github.com/dustin/go-humanize/english"
-
 	"github.com/limpet-games/limpet/internal/backup"
-	"github.com/limpet-games/limpet/internal/backup/refill"
+	"github.com/limpet-games/limpet/internal/backup/merge"
+	"github.com/limpet-games/limpet/internal/backup/remote"
 	"github.com/limpet-games/limpet/internal/storedump"
+	"github.com/limpet-games/limpet/internal/storeloss"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/internal/sys/display"
 	"github.com/limpet-games/limpet/snapshot"
@@ -19,10 +21,18 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// keepsStore reports whether the embedded store stays, and only gets back what it has lost.
+// keepsStore reports whether the embedded store stays, so that the backup is merged into it.
 func (p *Plan) keepsStore() bool {
-	isOwn := p.req.RoomsOnly || p.noBackups != nil || p.replacesOwnData()
-	return isOwn && !p.isChosen() && backup.HasStore(p.req.Store)
+	isRelated := !p.req.TestCopy && !p.replacesTestCopy() && backup.Related(p.req.Dir, p.staging)
+	isOwn := p.req.RoomsOnly || p.noBackups != nil || p.replacesOwnData() || isRelated
+	return isOwn && !p.isChosen() && hasRepairableStore(p.req.Store)
+}
+
+// hasRepairableStore reports whether a directory has a SQLite store of at least one page.
+func hasRepairableStore(dir string) bool {
+	const pageSize = 4096
+	info, err := os.Stat(filepath.Join(dir, sqlitestore.FileName))
+	return err == nil && info.Size() >= pageSize
 }
 
 // replaceStore makes the unpacked store the embedded one, and leaves the rest of its directory as it is.
@@ -39,7 +49,7 @@ type sqliteTarget struct {
 	storedump.Target
 }
 
-// repairStore keeps all that is readable of the embedded store, and takes the rest from the backup, if there is one.
+// repairStore keeps all that is readable of the embedded store, and merges the backup into it, if there is one.
 func (p *Plan) repairStore(ctx context.Context, later laterBackups) (replaced string, err error) {
 	damage, replaced, err := sqlitestore.Repair(ctx, p.req.Store)
 	if err != nil {
@@ -55,29 +65,52 @@ func (p *Plan) repairStore(ctx context.Context, later laterBackups) (replaced st
 		return replaced, err
 	}
 	defer func() { err = errors.Join(err, mirror.Close()) }()
-	target := sqliteTarget{store, mirror}
-	switch awaited, err := refill.IsAwaited(ctx, target); {
-	case err != nil:
-		return replaced, err
-	case damage == nil && p.noBackups != nil:
+	switch {
+	case p.noBackups == nil && !backup.HasStore(p.staging.Path(datadir.Store)):
+		return replaced, errors.New("the backup has no rooms, because they were in Redis")
+	case p.noBackups == nil:
+		var result merge.Result
+		result, err = p.mergeInto(ctx, sqliteTarget{store, mirror}, "the store", backup.LastingIn(ctx, p.req.Store, &p.notes), later)
+		if err == nil && result.Settled {
+			err = p.rejoinBucket()
+		}
+	case damage == nil:
 		return "", p.noBackups
-	case damage == nil && !awaited:
-		return "", fmt.Errorf("the store in %s: %w", p.req.Store, errNothingLost)
-	case p.noBackups != nil:
+	default:
 		p.notes.Addf("The store was damaged. It now has all that was readable, but there is no backup for the rest.")
-		return replaced, p.noteDamage(ctx, store, damage)
+		err = giveUp(ctx, store)
 	}
-	if err := p.keepLasting(ctx, backup.LastingIn(ctx, p.req.Store, &p.notes), later); err != nil {
-		return replaced, err
-	}
-	err = sqlitestore.Export(ctx, p.staging.Path(datadir.Store), func(rooms storedump.Source) error {
-		_, err := p.refill(ctx, target, rooms, "the repaired store")
-		return err
-	})
 	if err != nil || damage == nil {
 		return replaced, err
 	}
 	return replaced, p.noteDamage(ctx, store, damage)
+}
+
+// giveUp lets the rooms of a store start as they are.
+func giveUp(ctx context.Context, store storeloss.Store) error {
+	beat, err := store.Beat(ctx, "restore", 0)
+	if err != nil {
+		return err
+	}
+	_, err = storeloss.Update(ctx, store, func(l *storeloss.Loss) error {
+		l.Record = storeloss.Record{} // it would make a later restore suspect every room
+		l.Settle(storeloss.ID(beat.Mark), beat.Time)
+		return nil
+	})
+	return err
+}
+
+// rejoinBucket lets a server whose whole directory was outdated go on with its backups, once it has seen that no other server does.
+func (p *Plan) rejoinBucket() error {
+	head := p.source.head()
+	if p.req.RoomsOnly || p.isCarried || p.before.Holds(head) {
+		return nil
+	}
+	dir := p.req.Dir.Path(datadir.Remote)
+	if err := p.before.Inherit(dir, head, p.made.identity); err != nil || p.req.UID == os.Geteuid() {
+		return err
+	}
+	return errors.Join(os.Lchown(dir, p.req.UID, p.req.GID), os.Lchown(filepath.Join(dir, remote.ClaimFile), p.req.UID, p.req.GID))
 }
 
 // noteDamage says what a repaired store still lacks.
@@ -99,7 +132,7 @@ func (p *Plan) noteDamage(ctx context.Context, store snapshot.Store, damage *sql
 		names []string
 	}{
 		{"These rooms are lost, and refuse their players until you restore or close them: %s", lost},
-		{"These rooms have an earlier state: %s", earlier},
+		{"These rooms were damaged, and may lack what was confirmed after the backup: %s", earlier},
 		{"These tables may lack their latest rows: %s", damage.Tables},
 	} {
 		if len(list.names) > 0 {
@@ -107,19 +140,4 @@ func (p *Plan) noteDamage(ctx context.Context, store snapshot.Store, damage *sql
 		}
 	}
 	return nil
-}
-
-// refill adds to a store what it lacks, and notes the result first.
-func (p *Plan) refill(ctx context.Context, store refill.Store, rooms storedump.Source, name string) (refill.Result, error) {
-	result, err := refill.Run(ctx, store, rooms, func(done refill.Result) { p.req.progress(done.Restored + done.Kept) })
-	if err != nil {
-		return result, err
-	}
-	note := fmt.Sprintf("%s came back from the backup into %s.", english.Plural(result.Restored, "room", ""), name)
-	if result.Kept > 0 {
-		note += fmt.Sprintf(" It has kept its later state of %d more. What passed between those and the restored ones since "+
-			"the backup may be lost or doubled.", result.Kept)
-	}
-	p.notes = slices.Insert(p.notes, 0, note)
-	return result, nil
 }

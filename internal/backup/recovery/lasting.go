@@ -13,7 +13,6 @@ import (
 	"github.com/limpet-games/limpet/internal/backup/offsite"
 	"github.com/limpet-games/limpet/internal/backup/remote"
 	"github.com/limpet-games/limpet/internal/ops/deletion"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/internal/sys/display"
 	"github.com/limpet-games/limpet/snapshot"
 )
@@ -83,9 +82,9 @@ func (p *Plan) lastingOfStore(ctx context.Context) backup.Lasting {
 	return backup.LastingIn(ctx, p.req.Store, &p.notes)
 }
 
-// keepLasting brings the deletions and the bans of the unpacked store up to date. local are those of the server's store.
-func (p *Plan) keepLasting(ctx context.Context, local backup.Lasting, later laterBackups) error {
-	dir, bySameServer, head := p.staging.Path(datadir.Store), later.bySameServer, later.head
+// keepLasting brings the deletions and the bans of the unpacked store in dir up to date. local are those of the server's store.
+func (p *Plan) keepLasting(ctx context.Context, dir string, local backup.Lasting, later laterBackups) error {
+	bySameServer, head := later.bySameServer, later.head
 	if !backup.HasStore(dir) {
 		return nil
 	}

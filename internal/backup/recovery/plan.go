@@ -1,8 +1,8 @@
 // Package recovery puts a backup into the store that a server uses, and gives a new machine the rest of the server's data.
 //
 //  1. Nothing changes until a whole backup has been unpacked and verified.
-//  2. A store keeps the rooms that it has, and gets back those that it has lost. Only if the operator has chosen a backup does
-//     every room return to that.
+//  2. The backup is merged into the store, so that each room has the later of its two states. Only if the operator has named a
+//     time does every room return to the backup. A store that has never been this game's is replaced too.
 //  3. What a restore replaces on the disk is kept.
 //  4. Deletions of users, bans and secrets do not go back in time. Another server's deletions apply only on request.
 //  5. The restored server is a [remote.Copy], unless it replaces the data of the bucket's holder.
@@ -22,7 +22,9 @@ import (
 	"github.com/limpet-games/limpet/internal/backup/bucket"
 	"github.com/limpet-games/limpet/internal/backup/offsite"
 	"github.com/limpet-games/limpet/internal/backup/remote"
+	"github.com/limpet-games/limpet/internal/storeloss"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 )
 
@@ -43,7 +45,7 @@ type Request struct {
 	File func() (io.ReadCloser, error) // opens a backup file; nil for a remote backup
 	From string                        // as given to --backup-to; "" for the server's own
 	Key  string                        // the key, or a file with it; "" for the server's own
-	At   time.Time                     // zero for the latest backup
+	At   time.Time                     // zero to merge the latest backup
 
 	TestCopy     bool // the restored server never speaks for the game
 	AllDeletions bool // delete the users whom other servers have deleted, too
@@ -67,9 +69,11 @@ type Plan struct {
 	Bucket bucket.Bucket
 
 	req     Request
-	source  source
+	source  source // the server's bucket, once the backup is unpacked
+	named   source // where the backup is from
 	staging datadir.Dir
 	notes   backup.Notes
+	onServe backup.Notes    // notes that apply only if the whole directory is restored
 	made    origin          // known once the backup is unpacked
 	before  remote.Standing // of the server whose data is replaced
 	redis   Redis
@@ -79,19 +83,23 @@ type Plan struct {
 	isCarried bool
 	// noBackups is set if there are none, in which case the embedded store can still be repaired.
 	noBackups error
+	unchanged bool // the store has lost nothing
 }
 
 // origin says who has made a backup, and when.
 type origin struct {
 	identity, server string // either may be unknown
 	time             time.Time
+	stamp            storeloss.Stamp
 }
 
 // Report is the result of a restore.
 type Report struct {
 	Dir      bool   // the whole data directory was restored
 	Replaced string // the file or the directory with the previous rooms, if those are kept
-	Notes    backup.Notes
+	// Unchanged is set if the store had lost nothing.
+	Unchanged bool
+	Notes     backup.Notes
 }
 
 // NewPlan chooses the backup. It changes no data, but marks a directory without rooms until a plan has been applied.
@@ -115,7 +123,7 @@ func NewPlan(ctx context.Context, r Request) (_ *Plan, err error) {
 	if p.source.Key, err = r.readKey(p.source.from); err != nil {
 		return nil, err
 	}
-	p.Bucket, p.isCarried = p.source.Bucket, p.source.from.HasOwnKey()
+	p.Bucket, p.isCarried, p.named = p.source.Bucket, p.source.from.HasOwnKey(), p.source
 	p.Backup, err = p.source.choose(r.At)
 	return p, err
 }
@@ -123,14 +131,13 @@ func NewPlan(ctx context.Context, r Request) (_ *Plan, err error) {
 // mayRepair reports whether the present store can serve instead of a backup: the server itself is to get its latest state.
 func (r Request) mayRepair() bool {
 	wantsLatest := r.At.IsZero()
-	return wantsLatest && !r.TestCopy && backup.HasStore(r.Store)
+	return wantsLatest && !r.TestCopy && hasRepairableStore(r.Store)
 }
 
-// isChosen reports whether the operator has asked for a certain backup, to which every room is to return: by its time, or as
-// the file or the directory in which it was carried here.
-func (p *Plan) isChosen() bool {
-	return !p.req.At.IsZero() || p.isCarried && p.source.from != offsite.DefaultOf(p.req.Dir)
-}
+// isChosen reports whether the operator has named a time, to which every room is to return.
+func (p *Plan) isChosen() bool { return !p.req.At.IsZero() }
+
+func removeAll(dir string) { _ = os.RemoveAll(dir) } // or the next restore does
 
 // Apply restores the backup. Call it once.
 func (p *Plan) Apply(ctx context.Context) (r Report, err error) {
@@ -160,7 +167,7 @@ func (p *Plan) Apply(ctx context.Context) (r Report, err error) {
 		r.Dir = false
 		r.Replaced, err = p.repairStore(ctx, later)
 	default:
-		if err = p.keepLasting(ctx, p.lastingOfStore(ctx), later); err == nil && p.req.RoomsOnly {
+		if err = p.prepareReplacement(ctx, p.lastingOfStore(ctx), later); err == nil && p.req.RoomsOnly {
 			r.Replaced, err = p.replaceStore(ctx)
 		}
 	}
@@ -171,8 +178,20 @@ func (p *Plan) Apply(ctx context.Context) (r Report, err error) {
 		p.notes.Addf("The previous secrets and settings are in %s, which has no rooms.", r.Replaced)
 		r.Replaced = ""
 	}
-	r.Notes = p.notes
+	if r.Dir {
+		p.notes = append(p.notes, p.onServe...)
+	}
+	r.Notes, r.Unchanged = p.notes, p.unchanged && !r.Dir && r.Replaced == ""
 	return r, err
+}
+
+// prepareReplacement readies the unpacked store for taking the place of the server's.
+func (p *Plan) prepareReplacement(ctx context.Context, local backup.Lasting, later laterBackups) error {
+	dir := p.staging.Path(datadir.Store)
+	if err := p.keepLasting(ctx, dir, local, later); err != nil || !backup.HasStore(dir) {
+		return err
+	}
+	return backup.WithTables(ctx, dir, func(store snapshot.Tables) error { return storeloss.RaiseStamp(ctx, store, 0, p.stampFor(later)) })
 }
 
 func (p *Plan) makeStaging() error {
@@ -201,7 +220,7 @@ func (p *Plan) findRedis(ctx context.Context, head remote.Last) (err error) {
 // adviseOnServe adds a note about starting serve on the restored directory, if that is the next step.
 func (p *Plan) adviseOnServe(format string, args ...any) {
 	if !p.forHosts && !p.req.RoomsOnly {
-		p.notes.Addf(format, args...)
+		p.onServe.Addf(format, args...)
 	}
 }
 

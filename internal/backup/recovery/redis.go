@@ -14,7 +14,6 @@ import (
 	"github.com/limpet-games/limpet/internal/backup"
 	"github.com/limpet-games/limpet/internal/backup/hosted"
 	"github.com/limpet-games/limpet/internal/backup/offsite"
-	"github.com/limpet-games/limpet/internal/backup/refill"
 	"github.com/limpet-games/limpet/internal/backup/remote"
 	"github.com/limpet-games/limpet/internal/storedump"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
@@ -50,16 +49,7 @@ func (r Redis) Use(ctx context.Context, notes *backup.Notes, f func(*redisstore.
 	return nil
 }
 
-// treatment is what a restore does to a Redis.
-type treatment int
-
-const (
-	refillRedis  treatment = iota // add what it lacks
-	replaceRedis                  // return every room to the backup
-	leaveRedis                    // it has outlived the server's machine
-)
-
-// hostsWait outlasts the lease of a host that has just crashed, and the time in which running ones record a loss.
+// hostsWait outlasts the lease of a host that has just crashed.
 const hostsWait = 5 * time.Second
 
 // hostsNotice is the time in which running hosts read that a loss is settled, and check their health again. Until then, they
@@ -67,48 +57,28 @@ const hostsWait = 5 * time.Second
 const hostsNotice = 2 * time.Second
 
 var (
-	errNothingLost = errors.New("it has lost nothing, so nothing was changed\n" +
-		"to return every room to a backup, stop the game, and add --at TIME, or --at now for the newest")
 	errHostsRun = errors.New("hosts are running on it, so nothing was changed\n" +
-		"to return every room to the backup, stop them first; without a time or a file, restore brings back only what is lost")
+		"to return every room to the backup, stop them first; without --at, restore brings back only what is lost")
 	errOfBackup = errors.New("it has rooms, and only the backup names it, so nothing was changed\n" +
 		"to replace its rooms, name it with --redis; to practice, use --test-copy")
 )
 
-func (p *Plan) chooseTreatment(ctx context.Context, store *redisstore.Store) (treatment, error) {
+// mustReplace reports whether the backup replaces all that Redis has: because the operator has named a time, or because a
+// replacement has not ended. An empty Redis needs none, so hosts may run on it.
+func (p *Plan) mustReplace(ctx context.Context, store *redisstore.Store) (bool, error) {
 	for began := time.Now(); ; {
-		t, err := p.treatmentOf(ctx, store)
-		mayChange := errors.Is(err, errHostsRun) || errors.Is(err, errNothingLost)
-		if !mayChange || time.Since(began) > hostsWait || !retry.Sleep(ctx, hostsWait/10) {
-			return t, err
+		use, err := store.Use(ctx)
+		switch replaces := use.Incomplete || use.HasRooms && p.isChosen(); {
+		case err != nil, !replaces:
+			return false, err
+		case p.redis.OfBackup:
+			return false, errOfBackup
+		case !use.HasHosts:
+			return true, nil
+		case time.Since(began) > hostsWait || !retry.Sleep(ctx, hostsWait/10):
+			return false, errHostsRun
 		}
 	}
-}
-
-func (p *Plan) treatmentOf(ctx context.Context, store *redisstore.Store) (treatment, error) {
-	if used, err := store.Used(ctx); err != nil {
-		return 0, err
-	} else if used && p.req.At.IsZero() {
-		if awaited, err := refill.IsAwaited(ctx, store); awaited || err != nil {
-			return refillRedis, err
-		}
-	}
-	use, err := store.Use(ctx)
-	switch hasData := use.HasRooms || use.Incomplete; {
-	case err != nil:
-		return 0, err
-	case !hasData:
-		return refillRedis, nil
-	case !p.isChosen() && !use.Incomplete && p.req.RoomsOnly:
-		return 0, errNothingLost
-	case !p.isChosen() && !use.Incomplete:
-		return leaveRedis, nil
-	case p.redis.OfBackup:
-		return 0, errOfBackup
-	case use.HasHosts:
-		return 0, errHostsRun
-	}
-	return replaceRedis, nil
 }
 
 // restoreRedis puts the unpacked store into Redis.
@@ -117,35 +87,35 @@ func (p *Plan) restoreRedis(ctx context.Context, later laterBackups) error {
 		if !backup.HasStore(p.staging.Path(datadir.Store)) {
 			return p.withoutRooms(ctx, store)
 		}
-		t, err := p.chooseTreatment(ctx, store)
+		replaces, err := p.mustReplace(ctx, store)
 		if err != nil {
 			return err
-		}
-		if t == leaveRedis {
-			p.notes.Addf("The Redis at %s has kept its rooms, which are newer than the backup, so they stay.", p.redis.Name)
-			return nil
 		}
 		stored, err := backup.LastingOf(ctx, store)
-		if err == nil {
-			err = p.keepLasting(ctx, stored, later)
-		}
 		if err != nil {
 			return err
 		}
-		return sqlitestore.Export(ctx, p.staging.Path(datadir.Store), func(rooms storedump.Source) error {
-			if t == replaceRedis {
-				return p.replaceRedis(ctx, store, rooms, later.head)
-			}
-			result, err := p.refill(ctx, store, rooms, "the Redis at "+p.redis.Name)
-			if err != nil {
+		state, err := store.Table(ctx, offsite.StateTable, 0)
+		if err != nil {
+			return err
+		}
+		identity, _ := os.ReadFile(p.staging.Path(datadir.ServerID)) // an early release has none
+		sameHosts := string(state.Rows[offsite.IdentityRow]) == string(identity)
+		if replaces {
+			if err := p.replaceRedis(ctx, store, stored, later); err != nil {
 				return err
 			}
-			err = p.continueBackups(ctx, store, later.head, result.UnderHosts)
-			if result.UnderHosts {
-				retry.Sleep(ctx, hostsNotice)
-			}
+			return p.continueBackups(ctx, store, later.head, sameHosts)
+		}
+		result, err := p.mergeInto(ctx, store, "the Redis at "+p.redis.Name, stored, later)
+		if err != nil || !result.Settled {
 			return err
-		})
+		}
+		err = p.continueBackups(ctx, store, later.head, sameHosts || result.Loss.Watched)
+		if result.Loss.Store != 0 {
+			retry.Sleep(ctx, hostsNotice)
+		}
+		return err
 	})
 }
 
@@ -159,19 +129,18 @@ func (p *Plan) withoutRooms(ctx context.Context, store *redisstore.Store) error 
 	return err
 }
 
-func (p *Plan) replaceRedis(ctx context.Context, store *redisstore.Store, rooms storedump.Source, head remote.Last) error {
-	state, err := store.Table(ctx, offsite.StateTable, 0)
-	if err != nil {
+func (p *Plan) replaceRedis(ctx context.Context, store *redisstore.Store, stored backup.Lasting, later laterBackups) error {
+	if err := p.prepareReplacement(ctx, stored, later); err != nil {
 		return err
 	}
-	copied, err := store.Import(ctx, rooms, true, func(done storedump.Progress) { p.req.progress(done.Rooms) })
-	if err != nil {
+	return sqlitestore.Export(ctx, p.staging.Path(datadir.Store), func(rooms storedump.Source) error {
+		copied, err := store.Import(ctx, rooms, true, func(done storedump.Progress) { p.req.progress(done.Rooms) })
+		if err == nil {
+			p.notes = slices.Insert(p.notes, 0, fmt.Sprintf("The Redis at %s now has the backup's %s, and no other.",
+				p.redis.Name, english.Plural(copied.Rooms, "room", "")))
+		}
 		return err
-	}
-	p.notes = slices.Insert(p.notes, 0, fmt.Sprintf("The Redis at %s now has the backup's %s, and no other.",
-		p.redis.Name, english.Plural(copied.Rooms, "room", "")))
-	identity, _ := os.ReadFile(p.staging.Path(datadir.ServerID)) // an early release has none
-	return p.continueBackups(ctx, store, head, string(state.Rows[offsite.IdentityRow]) == string(identity))
+	})
 }
 
 // continueBackups lets the hosts of a cluster go on with the bucket. Unless they are known to be the ones that have used it, they

@@ -84,7 +84,7 @@ func (s *server) restore(of *server, r Request) string {
 func (s *server) now() map[string]Request {
 	carried := s.t.TempDir()
 	must(s.t, offsite.Export(s.t.Context(), offsite.Destination(carried), offsite.ExportConfig{Dir: s.dir, Store: s.dir.Path(datadir.Store)}))
-	return map[string]Request{"file": {File: fileOf(archiveOf(s.t, s.dir))}, "carried": {From: carried}, "time": {At: time.Now()}}
+	return map[string]Request{"file": {File: fileOf(archiveOf(s.t, s.dir)), At: time.Now()}, "carried": {From: carried, At: time.Now()}, "time": {At: time.Now()}}
 }
 
 func (s *server) tables(use func(snapshot.Tables) error) {

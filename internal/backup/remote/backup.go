@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/backup"
+	"github.com/limpet-games/limpet/internal/storeloss"
 )
 
 // objectsPerBackup is how many objects are listed for each backup, on average. Listings are billed.
@@ -34,6 +35,7 @@ type attempt struct {
 	pending    map[string]string // see Manifest
 	cutAt      time.Time         // the moment whose state the backup has
 	ofRedis    *backup.Cut       // see Manifest
+	stamp      storeloss.Stamp   // of the store
 	uploaded   int64             // bytes, without a base
 	surveyed   int64             // how many of those the last survey has counted
 }
@@ -104,7 +106,7 @@ func (a *attempt) readBucket(ctx context.Context) error {
 		return err
 	}
 	a.collectSent()
-	return a.checkOrigin()
+	return a.checkStore(ctx)
 }
 
 // findHead lists the end of the bucket or, from time to time, all of it.
@@ -154,7 +156,8 @@ func (a *attempt) survey(ctx context.Context) error {
 func (a *attempt) recallFiles(ctx context.Context) error {
 	if a.files == nil {
 		a.update(func() { a.status.Last = a.head.Time })
-		i, m, err := a.cfg.findManifest(ctx, backupsIn(a.objects), func(Manifest) bool { return true })
+		all := backupsIn(a.objects)
+		i, m, err := a.cfg.findManifest(ctx, all, func(Manifest) bool { return true })
 		if err != nil {
 			return err
 		}
@@ -163,7 +166,10 @@ func (a *attempt) recallFiles(ctx context.Context) error {
 				return err
 			}
 		}
-		a.files, a.remembered, a.origin = map[string]storedFile{}, m.Remembered, m.origin()
+		a.files, a.remembered = map[string]storedFile{}, m.Remembered
+		if i >= 0 {
+			a.newest = a.cfg.describe(all[i], m, a.cfg.Lineage)
+		}
 		if !a.beginsGeneration() { // the reason for the restore may be a damaged blob
 			maps.Copy(a.files, m.Files)
 			a.update(func() { a.status.Damaged = m.Damaged })
@@ -244,19 +250,23 @@ func (a *attempt) commit(ctx context.Context, more ...File) error {
 	if a.ofRedis != nil {
 		a.cutAt = a.ofRedis.At
 	}
+	if err := a.stampStore(ctx); err != nil {
+		return err
+	}
 	id := a.next.at(a.cutAt)
 	if err := a.announce(ctx, id); err != nil {
 		return err
 	}
 	m := Manifest{
 		Files: a.files, Layers: a.chain.Layers, Damaged: a.damagedNames(), Server: a.cfg.Server, Pending: a.pending, Remembered: a.remembered,
-		NextMS: a.nextWithin().Milliseconds(), OfRedis: a.ofRedis,
+		NextMS: a.nextWithin().Milliseconds(), OfRedis: a.ofRedis, Stamp: a.stamp,
 	}
 	if err := a.cfg.putManifest(ctx, id, m); err != nil {
 		return err
 	}
 	tookOver := a.beginsGeneration()
-	a.head, a.origin, a.untilSurvey = id, m.origin(), a.untilSurvey-1
+	a.head, a.newest, a.untilSurvey = id, a.cfg.describe(id, m, a.cfg.Lineage), a.untilSurvey-1
+	a.newest.Own = true
 	if tookOver {
 		if err := os.Remove(filepath.Join(a.cfg.Dir, takeOverFile)); !errors.Is(err, fs.ErrNotExist) {
 			return err

@@ -8,7 +8,7 @@
 //   - Manifests are ordered by their names, in which counters come before the clock. The last is the head.
 //   - A server writes manifests and deletes objects only after it has seen that the head is its own (see claim), or that
 //     its maker has fallen silent (see [Role]). A directory that is [Config.Exclusive] needs neither.
-//   - No backup is made of a Redis that has lost data, until an operator has restored it or accepted the loss.
+//   - No backup is made of a store that lacks confirmed writes, until an operator has restored it or accepted the loss; see [Guard].
 //
 // # Layers
 //

@@ -13,6 +13,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/backup"
 	"github.com/limpet-games/limpet/internal/backup/bucket"
+	"github.com/limpet-games/limpet/internal/storeloss"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 )
 
@@ -33,6 +34,8 @@ type Manifest struct {
 	Layers []blob                `json:"layers,omitempty"` // of the store, oldest first
 	// OfRedis is set if the store is a copy of Redis.
 	OfRedis *backup.Cut `json:"of_redis,omitempty"`
+	// Stamp is what the store has had since the backup has read it. It is 0 before release 0.15.0.
+	Stamp storeloss.Stamp `json:"stamp,omitempty"`
 	// Damaged names some of what was unreadable in the store. The backup has an earlier state of it, or none.
 	Damaged []string `json:"damaged,omitempty"`
 	Server  string   `json:"server,omitempty"` // see Config

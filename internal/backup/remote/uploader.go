@@ -14,6 +14,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/backup"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/storeloss"
 	"github.com/limpet-games/limpet/internal/sys/pace"
 	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/snapshot"
@@ -41,6 +42,9 @@ type Config struct {
 	// Redis is nil unless the hosts use that. Refresh then brings Store up to date.
 	Redis   snapshot.Tables
 	Refresh func(context.Context) (backup.Cut, error)
+	// Guard, if set, keeps a store that is behind from being backed up. Lineage tells it which backups are the server's own.
+	Guard   Guard
+	Lineage Lineage
 	// Announce, if set, is called before each manifest is written, with a standing that knows it. An error prevents the backup.
 	Announce    func(context.Context, Standing) error
 	Every, Keep time.Duration
@@ -82,7 +86,7 @@ type Uploader struct {
 	damaged   atomic.Pointer[string] // see Replace; nil once a backup has done without it
 
 	head        ID                    // as last seen or written
-	origin      backup.Origin         // of the last readable backup; known together with files
+	newest      storeloss.Backup      // the last readable backup; known together with files
 	untilSurvey int                   // backups
 	files       map[string]storedFile // known to be in the bucket; nil until the head has been read
 	base        *job[base]            // being uploaded, or waiting for its first backup

@@ -70,7 +70,9 @@ type Host interface {
 	LastIncarnation(context.Context, RoomOrder) (Incarnation, error)
 	RemoveSaved(context.Context, SavedRemoval) (SavedRemoved, error)
 
-	// AcceptLoss gives up the rooms that the store has lost, for all hosts.
+	// Loss says which rooms wait for a restore, as far as this host knows.
+	Loss(context.Context) (Loss, error)
+	// AcceptLoss lets those start, on all hosts.
 	AcceptLoss(context.Context) (LossAccepted, error)
 
 	// Forget clears the host's record of a broken room so that it is retried, and reports whether there was one.

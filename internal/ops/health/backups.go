@@ -34,7 +34,7 @@ var (
 	BucketOfOtherStore = condition(byHosts, api.Warning, "bucket_of_other_store", Condition{
 		Title: "The newest backup in the bucket is not of this Redis, so the hosts make none", Runbook: "LimpetBackupsFail",
 		causes: []*Condition{StoreAwaitsRestore},
-		Do: "If Redis has lost its data, restore that backup. If this Redis is right, stop any other server that uses the bucket and run " +
+		Do: "If this Redis is right, stop any other server that uses the bucket and run " +
 			"the game's executable with backup --take-over --redis URL, or give --backup-to another path."})
 	NoBackups = condition(byComparison, api.Hint, "no_backups", Condition{
 		Title: "Limpet makes no backups of this cluster",

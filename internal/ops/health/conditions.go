@@ -128,8 +128,8 @@ var (
 			"the hosts. More hosts do not help.",
 		doLocal: "The disk of the data directory is the bottleneck, unless the CPU is listed too. Stop other programs that " +
 			"write to it, or use a faster one. More hosts do not help."})
-	StoreDamaged = condition(byHosts, api.Warning, "store_damaged", Condition{
-		Title: "The database file is damaged: some rooms may be unreadable, or lack their latest writes", Runbook: "LimpetStoreDamaged",
+	StoreDamaged = condition(byHosts, api.Critical, "store_damaged", Condition{
+		Title: "The database file is damaged: some rooms may be unreadable", Runbook: "LimpetStoreDamaged",
 		Do: "Check the disk for errors. Then stop the server or its hosts, and run limpet restore, which keeps all readable rooms, and takes the others from the backup."})
 	RecordsUnreadable = condition(byHosts, api.Warning, "records_unreadable", Condition{
 		Title: "The checkpoint keys do not open some records: bans among them may not apply", Runbook: "LimpetRecordsUnreadable",
@@ -157,10 +157,11 @@ var (
 		Status: "other store",
 		Do:     "Compare the hosts' --redis or --data, and what those names resolve to. Restart the misconfigured hosts."})
 	StoreAwaitsRestore = condition(byHosts, api.Critical, "store_awaits_restore", Condition{
-		Title: "The store has lost its data: live rooms play on, and all others wait for a restore", Runbook: "LimpetStoreAwaitsRestore",
+		Title: "The store lacks confirmed writes: the rooms concerned wait for a restore, and live rooms play on", Runbook: "LimpetStoreAwaitsRestore",
 		Do: "Leave the hosts running, and run limpet restore where a host runs. " +
-			"If there is no backup, run limpet accept-loss, and players start anew.",
-		doLocal: "Stop the server or its hosts, and run limpet restore. If there is no backup, run limpet accept-loss, and players start anew."})
+			"If no backup helps, run limpet accept-loss.",
+		doLocal: "Stop the server or its hosts, run limpet restore, and start them again. If a file is missing, put it back in place of " +
+			"the restore. If neither helps, run limpet accept-loss."})
 	StoreShared = condition(byHosts, api.Critical, "store_shared", Condition{
 		Title: "Another cluster uses the same store: each changes the other's rooms", Runbook: "LimpetSecondServer",
 		Do: "Stop the cluster to which the data does not belong, and add another prefix=NAME to its --redis URL."})
@@ -308,7 +309,7 @@ var (
 		Do: "limpet history shows the failures. The quarantine ends with another build, or after ten minutes."})
 	RoomsBroken = condition(byHosts, api.Critical, "rooms_broken", Condition{
 		Title: "Players request rooms that cannot run", Runbook: "LimpetRoomsBroken", Counts: "rooms",
-		byBuild: true, symptomOf: []*Condition{RoomsFailing, KindQuarantined, StoreDamaged},
+		byBuild: true, symptomOf: []*Condition{RoomsFailing, KindQuarantined, StoreDamaged, StoreAwaitsRestore},
 		Do: "The list of broken rooms shows why. If stored data is damaged, restore the room from an earlier backup. " +
 			"If an upgrade caused it, roll back. As a last resort, limpet set-aside KIND/ROOM archives a room so that it starts from scratch."})
 )
@@ -326,7 +327,7 @@ var (
 		Runbook: "LimpetReplicationAsync", causes: []*Condition{StoreVolatile},
 		Do: "Check the replica and its link (redis-cli info replication). Writes wait for it again as soon as it answers WAIT."})
 	StoreRestored = condition(byHosts, api.Hint, "store_restored", Condition{
-		Title: "The store was restored: live rooms have lost nothing, and the others are as in the backup", Runbook: "LimpetStoreAwaitsRestore",
+		Title: "The store was restored: each room has its own state or the backup's, whichever is later", Runbook: "LimpetStoreAwaitsRestore",
 		Do: "Find out why the store lost its data. A trade between a live and a restored room may be doubled or lost."})
 	StoreRolledBack = condition(byHosts, api.Warning, "store_rolled_back", Condition{
 		Title: "The store rolled back by a few seconds: hosts have repeated their writes", Runbook: "LimpetStoreLostData",

@@ -86,7 +86,7 @@ func (m *meter) checkStore(l *Findings, now time.Time) {
 	losses, recoveries := m.increase("limpet_host_store_losses_total"), m.increase("limpet_host_store_recoveries_total")
 	if now.Sub(l.Restored) < restoredWindow {
 		l.Found(StoreRestored, "")
-		losses -= m.increase("limpet_host_store_losses_total", "everything")
+		losses -= m.increase("limpet_host_store_losses_total", "everything") + m.increase("limpet_host_store_losses_total", "old_writes")
 	}
 	l.Counted(StoreLostData, max(0, losses-recoveries), 0, "")
 	l.Counted(StoreRolledBack, recoveries, 0, "")

@@ -1,6 +1,7 @@
 package memstore
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -12,26 +13,18 @@ import (
 var _ storedump.Target = (*Client)(nil)
 
 // AddMissing implements storedump.Target.
-func (c *Client) AddMissing(ctx context.Context, records []storedump.Record) (int, error) {
-	return call(ctx, c, "AddMissing", func(s *Store) (added int, _ error) {
+func (c *Client) AddMissing(ctx context.Context, records []storedump.Record) error {
+	_, err := call(ctx, c, "AddMissing", func(s *Store) (none struct{}, _ error) {
 		d := s.data
-		var entries [][]byte
 		for _, record := range records {
 			switch r := record.(type) {
-			case storedump.Entry:
-				entries = append(entries, r.Data)
-			case storedump.Room:
-				if stored := d.rooms[r.Claim.Room]; stored == nil || stored.Claim.Epoch < r.Claim.Epoch || stored.stateless() {
-					s.put(Room{
-						Claim: r.Claim, Holder: r.Holder, Closed: !r.Closed.IsZero(), Seq: r.Seq, Data: r.Data, Note: r.Note, Noted: r.Noted,
-						Journal: snapshot.Journal{Base: r.Base, Entries: entries}, created: r.Created, reclaimed: r.Owed,
-					})
-					added++
-				}
-				entries = nil
 			case storedump.Reminder:
-				if key := (reminderKey{r.Room, r.Incarnation}); d.reminders[key].At.IsZero() {
+				key := reminderKey{r.Room, r.Incarnation}
+				if stored := d.reminders[key]; stored.At.IsZero() {
 					d.reminders[key] = snapshot.Reminder{Room: r.Room, Incarnation: r.Incarnation, At: r.At, Data: r.Data}
+				} else if r.At.Before(stored.At) {
+					stored.At = r.At
+					d.reminders[key] = stored
 				}
 			case storedump.Receipts:
 				if !slices.ContainsFunc(d.receipts[r.Room], func(b snapshot.ReceiptBatch) bool { return b.ID == r.ID }) {
@@ -46,9 +39,27 @@ func (c *Client) AddMissing(ctx context.Context, records []storedump.Record) (in
 					d.leases[r.Holder] = r.Expires
 				}
 			default:
-				return added, fmt.Errorf("cannot add a record of type %T", record)
+				return none, fmt.Errorf("cannot add a record of type %T", record)
 			}
 		}
-		return added, nil
+		return none, nil
+	})
+	return err
+}
+
+// ReplaceRooms implements storedump.Target.
+func (c *Client) ReplaceRooms(ctx context.Context, rooms []storedump.Replacement) ([]bool, error) {
+	return call(ctx, c, "ReplaceRooms", func(s *Store) (replaced []bool, _ error) {
+		for _, with := range rooms {
+			r, seen, stored := with.Room, with.Seen, cmp.Or(s.data.rooms[with.Room.Claim.Room], new(Room))
+			same := stored.Claim.Epoch == seen.Epoch && stored.Seq <= seen.Seq && stored.Journal.Last() <= seen.Entry && (seen.Closed || !stored.Closed)
+			if replaced = append(replaced, same); same {
+				s.put(Room{
+					Claim: r.Claim, Holder: r.Holder, Closed: !r.Closed.IsZero(), Seq: r.Seq, Data: r.Data, Note: r.Note, Noted: r.Noted,
+					Journal: snapshot.Journal{Base: r.Base, Entries: with.Entries}, created: r.Created, reclaimed: r.Owed,
+				})
+			}
+		}
+		return replaced, nil
 	})
 }

@@ -244,7 +244,13 @@ func TestCorruptDeltaIsSetAsideWithLaterOnes(t *testing.T) {
 		s.mem.Edit(one, func(r *memstore.Room) {
 			r.Journal.Entries[3] = bytes.Replace(r.Journal.Entries[3], []byte("move 5"), []byte("mole 5"), 1)
 		})
-		s.takeOver(k).stop()
+		s.store.fail(errDown)
+		s.stop()
+		s.endLease()
+		next := start(s.T, s.mem, "b#1", k)
+		giveUp(s.T, next, one)
+		activate(s.T, next.Host, one, wire.ModeJoin, 0)
+		next.stop()
 		s.wantStored(4)
 	})
 }

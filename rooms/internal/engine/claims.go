@@ -196,7 +196,7 @@ func (cl *claimer) endOldLease(ctx context.Context, old snapshot.Holder) {
 // answered reports whether err is a final result of a claim.
 func answered(err error) bool {
 	return errors.Is(err, snapshot.ErrNoRoom) || errors.Is(err, snapshot.ErrExists) ||
-		errors.Is(err, snapshot.ErrMissing) || errors.Is(err, snapshot.ErrBadRequest) || errors.Is(err, snapshot.ErrFenced)
+		errors.Is(err, snapshot.ErrMissing) || errors.Is(err, snapshot.ErrBehind) || errors.Is(err, snapshot.ErrBadRequest) || errors.Is(err, snapshot.ErrFenced)
 }
 
 // claimFor claims a room as its kind requires. A room without durability ends with its instance, so an open record of
@@ -305,7 +305,7 @@ func refusal(err error) error {
 		return wire.Refuse(wire.CodeStateLost, "the store has lost the room's state")
 	case errors.Is(err, snapshot.ErrBadRequest):
 		return wire.Refuse(wire.CodeBadRequest, err.Error())
-	case errors.Is(err, errAwaitsRestore): // like a broken room, it needs an operator, and no other host or retry helps before
+	case errors.Is(err, errAwaitsRestore), errors.Is(err, snapshot.ErrBehind): // like a broken room, it needs an operator
 		return &wire.Error{Code: wire.CodeRoomBroken, RetryMS: uint32(brokenRetry.Milliseconds()), Text: errAwaitsRestore.Error()}
 	case errors.Is(err, errLeftToNeighbor):
 		return &wire.Error{Code: wire.CodeUnavailable, RetryMS: 500, Text: "room is waiting for its host to start"}

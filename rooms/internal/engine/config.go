@@ -15,6 +15,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/isolate"
 	"github.com/limpet-games/limpet/internal/node/overload"
 	"github.com/limpet-games/limpet/internal/peer"
+	"github.com/limpet-games/limpet/internal/storeloss"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
 	"github.com/limpet-games/limpet/internal/sys/timer"
 	"github.com/limpet-games/limpet/rooms"
@@ -54,6 +55,8 @@ type Config struct {
 	Patient bool
 	// Disposable is set if the store's data is of no value, as in development. Its loss then holds no room up.
 	Disposable bool
+	// NewestBackup reads the newest backup of the store from its bucket. It is nil if the host knows of no bucket.
+	NewestBackup func(context.Context) (storeloss.Backup, error)
 	// Seal wraps another store with the keys of Store, for reading backups. It may be nil if Store is not sealed.
 	Seal func(snapshot.Store) (snapshot.Store, error)
 	// CheckpointBytes is the store's limit on the size of a checkpoint; default snapshot.DefaultMaxBytes.

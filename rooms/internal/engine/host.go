@@ -231,7 +231,7 @@ func (h *Host) Run(ctx context.Context) error {
 	goAll(leased, &eg, h.lease.Run, h.Health.split.Run)
 	goAll(services, &eg, h.writer.Run, h.claims.run, h.Copies.Run, h.appender.Run, h.reminders.writer.run, h.Supervisor.watch,
 		h.Supervisor.sweepTroubles, h.gateways.rollCalls.Run,
-		h.heartbeat.run, h.Health.loss.run, h.rewrites.Run, h.Versions.run, h.archives.run, h.courier.Run, h.gone.Run, h.cfg.afterGate(h.builds.Run))
+		h.heartbeat.run, h.Health.loss.run, h.Health.loss.backups.run, h.rewrites.Run, h.Versions.run, h.archives.run, h.courier.Run, h.gone.Run, h.cfg.afterGate(h.builds.Run))
 	roomsCtx, stopRooms := context.WithCancelCause(services)
 	h.Handover.reserve()
 	h.table.open(roomsCtx)

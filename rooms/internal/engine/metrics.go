@@ -104,7 +104,7 @@ func newMetrics(reg prometheus.Registerer, kinds map[string]*rooms.Kind) *metric
 		superseded: f.counter("limpet_host_superseded_total",
 			"Room instances stopped because the directory knew one with a higher epoch."),
 		storeLosses: f.counters("limpet_host_store_losses_total",
-			"Data losses detected in the store, by extent.", metric.By("lost", "everything", "last_writes")),
+			"Data losses detected in the store, by extent.", metric.By("lost", "everything", "old_writes", "last_writes")),
 		storeRecoveries: f.counter("limpet_host_store_recoveries_total",
 			"Store data losses recent enough for this host to repeat all its writes."),
 		appendTook: f.single("limpet_journal_append_seconds", "Duration of journal append calls.",

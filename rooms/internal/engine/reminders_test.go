@@ -126,6 +126,9 @@ func TestTasksSurviveRollback(t *testing.T) {
 					lose(c, before)
 					c.service.leave(false)
 					c.wantReported("1")
+					if name == "everything" {
+						time.Sleep(comeBackWithin)
+					}
 					if n := h.reminders.writer.len(); n != 0 {
 						t.Errorf("%d reminders stay in memory", n)
 					}

@@ -12,13 +12,16 @@ import (
 // maxRepairs is the maximum number of repairs per start: a checkpoint, and the journal of the previous one.
 const maxRepairs = 3
 
-// loadOrRepair loads a room whose checkpoint or journal may be damaged. It sets the damaged part aside, and starts the
-// room from the state before it. Members see a rewind, as after any restore.
+// loadOrRepair loads a room whose checkpoint or journal may be damaged. A damaged room waits until its loss is settled.
+// Then the damaged part is set aside, and the room starts from the state before it. Members see a rewind, as after any restore.
 func (h *Host) loadOrRepair(ctx context.Context, k rooms.Kind, g grant) (*room, error) {
 	for range maxRepairs {
 		r, err := h.loadWithoutFailedCalls(k, g)
 		entry, damaged := damageOf(err)
-		if !damaged {
+		if err == nil {
+			h.Health.loss.loaded(ctx, g.Claim.Room)
+		}
+		if !damaged || !h.Health.loss.mayMend(ctx, g.Claim.Room, entry) {
 			return r, err
 		}
 		h.log.Error().Err(err).Str("room", string(g.Claim.Room)).Uint64("epoch", uint64(g.Claim.Epoch)).

@@ -2,10 +2,12 @@ package engine
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/peer"
@@ -39,6 +41,21 @@ func comeBack(t *testing.T, h *node, room wire.RoomID, first heard, seq wire.Seq
 	return p, p.attach(t, peer.WhyReattach, at)
 }
 
+// giveUp checks that a damaged room waits, and is named, until an operator accepts its loss.
+func giveUp(t *testing.T, h *node, room wire.RoomID) {
+	t.Helper()
+	for range 2 {
+		_, err := h.Activate(t.Context(), room, wire.ModeJoin, 0)
+		if loss := h.Health.CheckLoss(); err == nil || loss == nil || !strings.Contains(loss.Error(), string(room)) {
+			t.Fatalf("the activation ends with %v, and the loss is %v", err, loss)
+		}
+		time.Sleep(brokenPause)
+	}
+	if err := cmp.Or(h.Health.AcceptLoss(t.Context()), h.Health.CheckLoss()); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // A damaged checkpoint is set aside for the one before it; the members are told
 // of the rewind, and their inputs come again.
 func TestDamagedCheckpointGivesWayToTheOlder(t *testing.T) {
@@ -51,6 +68,7 @@ func TestDamagedCheckpointGivesWayToTheOlder(t *testing.T) {
 		p.waitAck(t, 5, 5)
 		dropCopy(t, h, "tally/one")
 		h.memStore().Edit("tally/one", func(r *memstore.Room) { r.Data = flipped(r.Data) })
+		giveUp(t, h, "tally/one")
 		q, got := comeBack(t, h, "tally/one", first, 5)
 		if got.kind != peer.KindAttached || got.at.How != wire.HowRewound || got.at.Applied < 3 || got.at.Applied >= 5 {
 			t.Fatalf("attach: %v %+v, want to hear of the rewind", got.kind, got.at)
@@ -82,6 +100,7 @@ func TestDamagedJournalIsCut(t *testing.T) {
 			r.Journal.Entries = slices.Clone(r.Journal.Entries)
 			r.Journal.Entries[at] = flipped(r.Journal.Entries[at])
 		})
+		giveUp(t, h, id)
 		q, got := comeBack(t, h, id, first, 8)
 		if got.kind != peer.KindAttached || got.at.How != wire.HowRewound || got.at.Applied < 4 || got.at.Applied >= 8 {
 			t.Fatalf("attach after a cut at entry %d: %v %+v", cut, got.kind, got.at)

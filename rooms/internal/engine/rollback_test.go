@@ -329,11 +329,13 @@ func TestRollbackAndOutage(t *testing.T) {
 				time.Sleep(1600 * time.Millisecond)
 			}
 			w.hosts[0].store.fail(errDown)
+			w.hosts[1].store.fail(errDown)
 			time.Sleep(3 * rewrite.Window)
 			if outageFirst {
 				w.mem.Rollback(before)
 			}
 			w.hosts[0].store.fail(nil)
+			w.hosts[1].store.fail(nil)
 			time.AfterFunc(time.Second, func() { w.hosts[2].store.fail(nil) })
 			until(w.T, "the host has a lease", w.hosts[0].Health.Leased)
 			w.visit(w.hosts[0], "third")

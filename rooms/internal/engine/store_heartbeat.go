@@ -41,6 +41,8 @@ type storeHeartbeat struct {
 	onLoss   func(what string) // called when the store has lost data, or may have
 
 	n, acked uint64
+	ackedAt  time.Time // by the store's clock
+	repeated repeatedBeats
 	mark     string
 	server   string
 	sum      atomic.Uint32 // hash of mark; 0 until known
@@ -131,8 +133,12 @@ func (b *storeHeartbeat) beat(ctx context.Context) error {
 	case got.Server != b.server:
 		lost = lostUnknown
 	}
-	if got.Mark != b.mark {
-		b.health.loss.observe(storeloss.ID(got.Mark))
+	isDeep := b.repeated.isBeyond(got.Last) && got.Time.Sub(b.ackedAt) < beatsKept
+	if isDeep && lost == "last_writes" {
+		lost = "old_writes"
+	}
+	if got.Mark != b.mark || lost != "" {
+		b.health.loss.observe(rollback{id: storeloss.ID(got.Mark), now: got.Time, lacks: b.ackedAt, isDeep: isDeep, knowsHost: got.Last > 0})
 		b.sum.Store(storeloss.ID(got.Mark))
 	}
 	if lost == "last_writes" && got.Last > 0 && b.rewrites.Covers(b.acked-got.Last) {
@@ -140,13 +146,44 @@ func (b *storeHeartbeat) beat(ctx context.Context) error {
 	}
 	b.n = max(b.n, got.Last) // after a handover, the store has the previous program's count
 	b.mark, b.server, b.acked = got.Mark, got.Server, b.n
+	// If the earlier store comes back, it lacks all that was written meanwhile. So that time does not count, like an outage.
+	isInterim := b.health.loss.mayComeBack(got.Time)
+	if b.ackedAt = got.Time; !isInterim {
+		b.repeated.add(b.n, b.rewrites.Uptime())
+	}
 	b.claims.gate.beat(snapshot.Guard{Process: string(b.cfg.Node), Beat: b.n, Server: b.server}, lost != "")
 	if lost != "" {
 		b.onLoss(lost)
 	}
-	b.rewrites.Beat(rewrite.Heartbeat{Sent: sent, Anonymous: got.Server == "", Rollback: lost != "", Partial: partial})
+	b.rewrites.Beat(rewrite.Heartbeat{Sent: sent, Anonymous: got.Server == "", Rollback: lost != "", Partial: partial || isInterim})
 	return err
 }
+
+// beatsKept is less than the time for which a store keeps the heartbeat of a host that it does not hear from.
+const beatsKept = 20 * time.Hour
+
+// repeatedBeats has the heartbeats of the time whose writes a host repeats after a rollback. Failed ones skip numbers.
+type repeatedBeats struct {
+	recent []ackedBeat
+	before uint64 // the last heartbeat before those, or 0
+}
+
+type ackedBeat struct {
+	n  uint64
+	at time.Duration // see [rewrite.Scheduler.Uptime]
+}
+
+func (r *repeatedBeats) add(n uint64, uptime time.Duration) {
+	for len(r.recent) > 0 && uptime-r.recent[0].at > rewrite.Window {
+		r.before, r.recent = r.recent[0].n, r.recent[1:]
+	}
+	if last := len(r.recent) - 1; last < 0 || r.recent[last].at != uptime { // it stands still while a shard is down
+		r.recent = append(r.recent, ackedBeat{n, uptime})
+	}
+}
+
+// isBeyond reports whether a store whose last heartbeat is n lacks writes that the host no longer has.
+func (r *repeatedBeats) isBeyond(n uint64) bool { return n < r.before }
 
 // sleptFrom is the shortest machine suspend that rooms are notified of.
 const sleptFrom = time.Second
@@ -191,8 +228,11 @@ func (h *Host) storeLost(what string) {
 		h.metrics.storeLosses.WithLabelValues(what).Inc()
 		h.log.Error().Str("lost", what).Int("rooms", h.Load().Rooms).Msg("store lost data: saving all rooms again")
 		text := "the store has lost its latest writes, after a restart, a restore or a change of primary"
-		if what == "everything" {
+		switch what {
+		case "everything":
 			text = "the store has lost all its data"
+		case "old_writes":
+			text = "the store has gone back in time"
 		}
 		h.cfg.recordEvent(history.StoreLost, "", "saves all rooms again: "+text)
 	}

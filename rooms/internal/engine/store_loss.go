@@ -10,8 +10,6 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/storeloss"
-	"github.com/limpet-games/limpet/internal/sys/recent"
-	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -21,52 +19,69 @@ const (
 	lossInterval = time.Second
 	// lossPatience is how long rooms wait for the first read, so that a damaged table does not stop them all.
 	lossPatience = 5 * time.Second
-	// maxWholeStores is the number of store IDs that a host remembers.
-	maxWholeStores = 8
 )
 
-// storeLoss knows whether the store has lost its data. A room that the store then lacks may be in a backup, and whatever a
-// new room of its name confirmed would be lost in the restore. So no such room is created, or reported as absent, until the
-// earlier store is back, a restore has refilled this one, or an operator accepts the loss.
-//
-// A host learns of a loss when the store ID changes, and records it in the store for the hosts that start later. Its methods
-// are safe for concurrent use.
+// storeLoss knows whether the store lacks confirmed writes; see package storeloss. It records the evidence that this host has,
+// and adopts what others have recorded. The host keeps an open record in memory too, because the store may lose that as well.
+// Its methods are safe for concurrent use.
 type storeLoss struct {
-	cfg    *Config
-	tables snapshot.Tables
-	wake   chan struct{} // capacity 1
-	read   chan struct{} // closed once the record has been read, or after lossPatience
+	cfg     *Config
+	store   snapshot.Store // without checkpoint keys
+	wake    chan struct{}  // capacity 1
+	read    chan struct{}  // closed once the record has been read, or after lossPatience
+	backups backupCheck
 
-	mu      sync.Mutex
-	current uint32    // ID of the store; 0 before the first heartbeat
-	whole   []uint32  // IDs under which it has had all its data, or an operator has accepted it
-	since   time.Time // of the loss
-	givenUp time.Time // of the last loss that an operator has accepted
-	// restored is when this host has learned that a restore has ended the loss of the current store, or zero.
-	restored time.Time
+	syncing sync.Mutex // so that an earlier read does not replace a later one
+
+	mu       sync.Mutex
+	current  uint32 // ID of the store; 0 before the first heartbeat
+	known    storeloss.Loss
+	restored time.Time // when this host has learned that a restore has ended the loss of the current store, or zero
 }
 
 func newStoreLoss(cfg *Config) *storeLoss {
-	l := &storeLoss{cfg: cfg, tables: snapshot.Unsealed(cfg.Store), wake: make(chan struct{}, 1), read: make(chan struct{})}
-	if in := cfg.Inherited; in != nil && in.WholeStore != 0 {
-		l.whole = []uint32{in.WholeStore}
-	}
+	l := &storeLoss{cfg: cfg, store: snapshot.Unsealed(cfg.Store), wake: make(chan struct{}, 1), read: make(chan struct{})}
+	l.backups.init(l)
 	return l
 }
 
-// observe records the store's ID. The first counts as whole, unless the record says otherwise.
-func (l *storeLoss) observe(id uint32) {
+// rollback is what a heartbeat has shown.
+type rollback struct {
+	id    uint32    // of the store
+	now   time.Time // by its clock
+	lacks time.Time // of the last heartbeat that it has acknowledged before, or zero
+	// isDeep is set if it lacks heartbeats from longer ago than hosts repeat their writes, and knowsHost if it has any.
+	isDeep, knowsHost bool
+}
+
+// observe takes the first heartbeat, and each that shows another store or a rollback.
+func (l *storeLoss) observe(r rollback) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.restored = time.Time{}
-	if !l.isLostLocked() {
-		l.since = time.Now()
+	was, earlier := l.current, l.known.Record
+	if in := l.cfg.Inherited; was == 0 && in != nil {
+		was = in.WholeStore
 	}
-	if l.cfg.Disposable && l.current != 0 {
-		l.givenUp = l.since
+	found := storeloss.Record{Store: r.id, Since: r.now, Lacks: r.lacks, Watched: true}
+	if l.current = r.id; was != r.id {
+		l.known, l.restored = storeloss.Loss{}, time.Time{}
 	}
-	if l.current = id; len(l.whole) == 0 || l.cfg.Disposable {
-		l.whole = []uint32{id}
+	isBack := earlier.IsOpen(was) && earlier.Was == r.id
+	switch {
+	case was == 0, was == r.id && r.lacks.IsZero(): // the first heartbeat
+	case was != r.id && !isBack:
+		found.Was, found.Older, found.Cause = was, r.knowsHost, "the store has lost its data, or was replaced"
+		if earlier.IsOpen(was) {
+			found.Was = earlier.Was
+		}
+		l.addLocked(found)
+	case r.isDeep:
+		found.Older, found.Cause = true, "the store has gone back in time, further than hosts repeat their writes"
+		l.addLocked(found)
+	case r.knowsHost && !isBack:
+		l.backups.repeatStamp(r.lacks)
+	default: // the heartbeats do not tell how far it has gone back
+		l.backups.compareAgain()
 	}
 	l.signal()
 }
@@ -75,10 +90,13 @@ func (l *storeLoss) observe(id uint32) {
 func (l *storeLoss) replaced(was uint32) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.cfg.Disposable {
-		l.whole = []uint32{was}
-		l.signal()
-	}
+	l.addLocked(storeloss.Record{Store: l.current, Was: was, Since: time.Now(), Cause: "the store has lost its data, or was replaced"})
+	l.signal()
+}
+
+func (l *storeLoss) addLocked(found storeloss.Record) {
+	found.Settled = l.cfg.Disposable
+	l.known.Record = l.known.With(found)
 }
 
 func (l *storeLoss) signal() {
@@ -88,32 +106,43 @@ func (l *storeLoss) signal() {
 	}
 }
 
-func (l *storeLoss) isLostLocked() bool {
-	return l.current != 0 && !slices.Contains(l.whole, l.current)
+// open returns the record, if the store as a whole awaits a restore.
+func (l *storeLoss) open() (_ storeloss.Record, isOpen bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.known.Record, l.current != 0 && l.known.IsOpen(l.current)
 }
 
 func (l *storeLoss) isLost() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.isLostLocked()
+	_, isOpen := l.open()
+	return isOpen
+}
+
+// comeBackWithin is how long after a store has taken the place of another a host keeps the writes that the other would lack.
+const comeBackWithin = 10 * time.Minute
+
+// mayComeBack reports whether the earlier store may still end the loss, as after a start of Redis in the wrong directory.
+func (l *storeLoss) mayComeBack(now time.Time) bool {
+	r, isOpen := l.open()
+	return isOpen && r.Was != 0 && now.Sub(r.Since) < comeBackWithin
 }
 
 // isGivenUp reports whether a room that was last seen at an epoch may start anew if the store lacks it, because its loss is
-// accepted. Epochs follow the clock.
+// settled. Epochs follow the clock.
 func (l *storeLoss) isGivenUp(seen wire.Epoch) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return time.UnixMilli(int64(seen)).Before(l.givenUp)
+	return l.known.Store == l.current && l.known.Settled && time.UnixMilli(int64(seen)).Before(l.known.Since)
 }
 
 // lastWhole returns the ID under which the store last had its data, or 0.
 func (l *storeLoss) lastWhole() uint32 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.isLostLocked() && l.current != 0 || len(l.whole) == 0 {
-		return l.current
+	if l.known.IsOpen(l.current) && l.known.Was != 0 {
+		return l.known.Was
 	}
-	return l.whole[len(l.whole)-1]
+	return l.current
 }
 
 // run keeps the record and this host's knowledge alike until ctx is done.
@@ -128,7 +157,10 @@ func (l *storeLoss) run(ctx context.Context) error {
 		case <-l.wake:
 		case <-tick.C:
 		}
-		_, err := l.sync(ctx, false)
+		err := l.sync(ctx, nil)
+		if err == nil && isDone(l.read) {
+			err = l.forgetMended(ctx)
+		}
 		switch {
 		case errors.Is(err, errNoStoreID):
 		case isDone(l.read) && err != nil: // others report an outage
@@ -145,80 +177,92 @@ func (l *storeLoss) run(ctx context.Context) error {
 	}
 }
 
-var errNoStoreID = errors.New("the store has not responded yet")
+var (
+	errNoStoreID    = errors.New("the store has not responded yet")
+	errStoreChanged = errors.New("the store has just been replaced")
+)
 
-// sync adopts the store's record, and writes one if that is missing, or if accept is set. It reports whether there was a loss.
-func (l *storeLoss) sync(ctx context.Context, accept bool) (lost bool, err error) {
+// sync adds this host's evidence to the store's table, and then a change unless that is nil. It adopts the result.
+func (l *storeLoss) sync(ctx context.Context, change func(*storeloss.Loss, snapshot.Beat) error) error {
+	l.syncing.Lock()
+	defer l.syncing.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	l.mu.Lock()
-	id, since := l.current, l.since
+	id, own := l.current, l.known.Record
 	l.mu.Unlock()
 	if id == 0 {
-		return false, errNoStoreID
+		return errNoStoreID
 	}
-	stored, revision, err := l.load(ctx)
-	if err != nil {
-		return false, err
+	stored, err := storeloss.Update(ctx, l.store, func(loss *storeloss.Loss) error {
+		before := loss.Record
+		if own.IsOpen(id) {
+			loss.Record = loss.With(own)
+		}
+		if change == nil && string(loss.Row()) == string(before.Row()) {
+			return nil
+		}
+		// The store may be yet another by now, whose record a restore has settled. The next heartbeat tells.
+		beat, err := l.store.Beat(ctx, "loss", 0)
+		switch {
+		case err != nil:
+			return err
+		case storeloss.ID(beat.Mark) != id:
+			return errStoreChanged
+		case change == nil:
+			return nil
+		}
+		return change(loss, beat)
+	})
+	if err == nil {
+		l.adopt(id, stored)
 	}
-	record := stored
-	if stored.Store == id {
-		l.adopt(stored)
-	} else {
-		record = storeloss.Record{Store: id, Was: l.lastWhole(), Since: since}
-	}
-	l.mu.Lock()
-	lost = l.current == id && l.isLostLocked()
-	l.mu.Unlock()
-	if !lost || stored.Store == id && !accept {
-		return lost, nil
-	}
-	// The store may be yet another by now, whose record a restore has settled. The next heartbeat tells.
-	if beat, err := l.cfg.Store.Beat(ctx, "loss", 0); err != nil || storeloss.ID(beat.Mark) != id {
-		return true, cmp.Or(err, snapshot.ErrTableChanged)
-	}
-	record.Settled = accept
-	if err := l.save(ctx, revision, record); err != nil {
-		return true, err
-	}
-	l.adopt(record)
-	return true, nil
+	return err
 }
 
-// load returns the zero record if there is none.
-func (l *storeLoss) load(ctx context.Context) (r storeloss.Record, revision uint64, err error) {
-	return storeloss.Read(ctx, l.tables)
-}
-
-func (l *storeLoss) save(ctx context.Context, revision uint64, r storeloss.Record) error {
-	return r.Write(ctx, l.tables, revision)
-}
-
-func (l *storeLoss) adopt(r storeloss.Record) {
+func (l *storeLoss) adopt(id uint32, stored storeloss.Loss) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.cfg.Disposable {
+	if l.current != id || l.cfg.Disposable {
 		return
 	}
-	if r.Restored && r.Store == l.current && l.isLostLocked() {
+	own := l.known.Record
+	if own.IsOpen(id) { // it may have grown since the read
+		stored.Record = stored.With(own)
+	}
+	if own.IsOpen(id) && stored.Restored && stored.Settled {
 		l.restored = time.Now()
 	}
-	l.whole = slices.DeleteFunc(l.whole, func(id uint32) bool { return id == r.Store || id == r.Was })
-	l.whole, l.since = recent.Append(l.whole, r.Was, maxWholeStores), r.Since
-	if r.Settled {
-		l.whole, l.givenUp = recent.Append(l.whole, r.Store, maxWholeStores), r.Since
+	if stored.IsOpen(id) && !own.IsOpen(id) {
+		l.cfg.Log.Error().Str("cause", stored.Cause).Msg("the store lacks confirmed writes: rooms that are not live wait for a restore")
 	}
+	l.known = stored
 }
 
-// CheckLoss returns an error while the store is known to have lost its data, and nobody has accepted that.
+// CheckLoss returns an error that says which rooms wait for a restore, if any do.
 func (s *StoreHealth) CheckLoss() error {
 	l := s.loss
+	if r, isOpen := l.open(); isOpen {
+		waiting := "every room that the store lacks waits, also those of new users"
+		if r.Older {
+			waiting = "every room that has not been saved since waits, and so do those of new users"
+		}
+		return fmt.Errorf("%s (noticed at %s); %s", cmp.Or(r.Cause, "the store has lost its data"), r.Since.UTC().Format(time.RFC3339), waiting)
+	}
+	if err := l.backups.doubt(); err != nil {
+		return err
+	}
+	if rooms := l.waiting(); len(rooms) > 0 {
+		return fmt.Errorf("stored state is damaged; %s", storeloss.Name(rooms))
+	}
+	return nil
+}
+
+// waiting returns the damaged rooms that wait for a restore, in order.
+func (l *storeLoss) waiting() []wire.RoomID {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.isLostLocked() {
-		return nil
-	}
-	return fmt.Errorf("lost at %s", l.since.UTC().Format(time.RFC3339))
+	return slices.Sorted(slices.Values(l.known.Waiting()))
 }
 
 // Restored returns when a restore has ended a loss that this host has run through, or the zero time.
@@ -228,60 +272,27 @@ func (s *StoreHealth) Restored() time.Time {
 	return s.loss.restored
 }
 
-// AcceptLoss lets all hosts create rooms again that the store has lost. It reports whether there was a loss to accept.
-func (s *StoreHealth) AcceptLoss(ctx context.Context) (lost bool, err error) {
-	for range storeBackoff.Attempts(ctx) {
-		if lost, err = s.loss.sync(ctx, true); !errors.Is(err, snapshot.ErrTableChanged) {
-			break
-		}
-	}
-	if err != nil {
-		return false, wire.Refuse(wire.CodeUnavailable, "record that the loss is accepted: "+err.Error())
-	}
-	return lost, nil
-}
-
-// errAwaitsRestore refuses a room that the store may have lost.
-var errAwaitsRestore = errors.New("the server has lost data, and the room is unavailable until an operator restores it")
-
-// checkNotLost returns errAwaitsRestore if a claim is for an activation, and the store may have lost its room. An operator's
-// other claims pass, so that single rooms can be restored.
-func (cl *claimer) checkNotLost(ctx context.Context, id wire.RoomID) error {
-	if !isDone(cl.loss.read) {
-		cl.loss.signal()
-		if await(ctx, cl.loss.read); ctx.Err() != nil {
-			return context.Cause(ctx)
-		}
-	}
-	if !cl.loss.isLost() {
-		return nil
-	}
-	cl.table.mu.RLock()
-	f := cl.table.pending[id]
-	cl.table.mu.RUnlock()
-	if f == nil || !f.mayHaveExisted() {
-		return nil
-	}
-	switch answer, err := cl.checks.Do(ctx, snapshot.Claim{Room: id, Epoch: 1}); {
-	case err != nil:
-		return err
-	case errors.Is(answer, snapshot.ErrUnknown):
-		return answer
-	case errors.Is(answer, snapshot.ErrMissing):
-		return errAwaitsRestore
+// ReadLoss brings CheckLoss up to date with what other hosts have recorded.
+func (s *StoreHealth) ReadLoss(ctx context.Context) error {
+	if err := s.loss.sync(ctx, nil); err != nil {
+		return wire.Refuse(wire.CodeUnavailable, "read what the store has lost: "+err.Error())
 	}
 	return nil
 }
 
-// mayHaveExisted reports whether an earlier room of the same name may have had stored state.
-func (f *pendingActivation) mayHaveExisted() bool {
-	m := f.made
-	switch {
-	case f.kind.Durability == rooms.None():
-		return false
-	case m == nil || f.kind.PerUser || f.floor > 0:
-		return true
+// AcceptLoss lets all hosts start the rooms that wait for a restore: from the state that they have, or anew.
+func (s *StoreHealth) AcceptLoss(ctx context.Context) error {
+	l := s.loss
+	err := l.sync(ctx, func(loss *storeloss.Loss, beat snapshot.Beat) error {
+		id := storeloss.ID(beat.Mark)
+		if doubt := l.backups.doubt(); doubt != nil && !loss.IsOpen(id) {
+			loss.Record = storeloss.Record{Store: id, Since: beat.Time, Cause: doubt.Error()}
+		}
+		loss.Settle(id, beat.Time)
+		return storeloss.RaiseStamp(ctx, l.store, 0, max(storeloss.StampOf(beat.Time), storeloss.StampOf(loss.Lacks)))
+	})
+	if err != nil {
+		return wire.Refuse(wire.CodeUnavailable, "record that the loss is accepted: "+err.Error())
 	}
-	byMatchmaking, unnamedByPlayer := m.By != "", m.ByPlayer() && !m.Creator.Named
-	return !m.RandomName && !byMatchmaking && !unnamedByPlayer
+	return nil
 }

@@ -31,8 +31,8 @@ func TestLossOfTheStoreOutlastsItsHosts(t *testing.T) {
 
 		second, third := start(t, mem, "b#1", tallyKind()), start(t, mem, "c#1", tallyKind())
 		wantHeld(t, second.Host, true)
-		if lost, err := third.Health.AcceptLoss(t.Context()); !lost || err != nil {
-			t.Fatal(lost, err)
+		if err := third.Health.AcceptLoss(t.Context()); err != nil {
+			t.Fatal(err)
 		}
 		time.Sleep(2 * lossInterval)
 		wantHeld(t, second.Host, false)

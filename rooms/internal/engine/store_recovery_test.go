@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,9 +17,10 @@ func TestOnlyShortRollbacksCountAsRecoveries(t *testing.T) {
 		lost    time.Duration
 		evicted bool
 		want    float64
+		label   string
 	}{
 		"short":          {lost: 3 * time.Second, want: 1},
-		"long":           {lost: rewrite.Window + time.Second},
+		"long":           {lost: rewrite.Window + 2*time.Second, label: "old_writes"},
 		"writes evicted": {lost: 3 * time.Second, evicted: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -37,7 +39,10 @@ func TestOnlyShortRollbacksCountAsRecoveries(t *testing.T) {
 				}
 				back()
 				time.Sleep(2 * time.Second)
-				losses := testutil.ToFloat64(h.metrics.storeLosses.WithLabelValues("last_writes"))
+				losses := testutil.ToFloat64(h.metrics.storeLosses.WithLabelValues(cmp.Or(tc.label, "last_writes")))
+				if waits := h.Health.CheckLoss() != nil; waits != (tc.label != "") {
+					t.Errorf("rooms wait for a restore: %t", waits)
+				}
 				if got := testutil.ToFloat64(h.metrics.storeRecoveries); losses != 1 || got != tc.want {
 					t.Errorf("%v losses and %v recoveries, want 1 and %v", losses, got, tc.want)
 				}

@@ -35,6 +35,14 @@ func (c *Conn) Log() (Log, error) {
 	return Log{c, file, fromC[*sqlite3.Tsqlite3_io_methods](methods)}, nil
 }
 
+// KeepLog keeps the connection from deleting the write-ahead log if it is the last to close.
+func (c *Conn) KeepLog() error {
+	on := c.tls.Alloc(4)
+	defer c.tls.Free(4)
+	libc.AtomicStorePInt32(on, 1)
+	return c.check(sqlite3.Xsqlite3_file_control(c.tls, c.db, 0, sqlite3.SQLITE_FCNTL_PERSIST_WAL, on))
+}
+
 // Sync makes the commits of all processes durable. It takes no lock.
 func (l Log) Sync() error {
 	sync := fromC[func(*libc.TLS, uintptr, int32) int32](l.methods.FxSync)

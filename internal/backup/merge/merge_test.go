@@ -1,7 +1,8 @@
-package refill
+package merge
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/ops/access"
 	"github.com/limpet-games/limpet/internal/storedump"
+	"github.com/limpet-games/limpet/internal/storeloss"
 	"github.com/limpet-games/limpet/internal/testkit/dumptest"
 	"github.com/limpet-games/limpet/internal/testkit/memstore"
 	"github.com/limpet-games/limpet/internal/testkit/wait"
@@ -46,11 +48,46 @@ func TestSQLite(t *testing.T) {
 	}{store, mirror})
 }
 
-func room(name wire.RoomID, epoch wire.Epoch, data string) storedump.Room {
-	return storedump.Room{Claim: snapshot.Claim{Room: name, Incarnation: 1, Epoch: epoch, Nonce: 7}, Holder: "gone#1/1", Data: []byte(data)}
+// checkpoint returns one that was saved in an epoch, with a state that begins with text, and is large if that is "new".
+func checkpoint(epoch wire.Epoch, seq uint64, text string) []byte {
+	state := []byte(text)
+	if text == "new" || text == "large" {
+		state = bytes.Repeat(state, 2000)
+	}
+	data, _ := snapshot.AppendUncompressed(nil, snapshot.Header{Kind: "a", Incarnation: 1, Epoch: epoch, Seq: seq}, state)
+	return data
+}
+
+func saved(name wire.RoomID, epoch wire.Epoch, text string) storedump.Room {
+	return storedump.Room{Claim: snapshot.Claim{Room: name, Incarnation: 1, Epoch: epoch, Nonce: 7}, Holder: "gone#1/1", Data: checkpoint(epoch, 1, text)}
+}
+
+// describe returns the beginning of a room's state, and its last entry.
+func describe(t *testing.T, store Store, name wire.RoomID) string {
+	t.Helper()
+	l, err := snapshot.LoadOne(t.Context(), store, name)
+	must(t, err)
+	if l.Closed {
+		return "closed"
+	}
+	_, state, err := snapshot.Decode(l.Data, "a", 0)
+	if err := cmp.Or(l.Err, err); err != nil {
+		return err.Error()
+	}
+	return fmt.Sprintf("%.3s %d", state, l.Journal.Last())
+}
+
+func isAwaited(t *testing.T, store Store) bool {
+	t.Helper()
+	beat, err := store.Beat(t.Context(), "test", 0)
+	must(t, err)
+	loss, err := storeloss.Read(t.Context(), store)
+	must(t, err)
+	return loss.Awaits(storeloss.ID(beat.Mark))
 }
 
 func testStore(t *testing.T, store wholeStore) {
+	defer testHistories(t, store)
 	ctx, soon := wait.Context(t), time.UnixMilli(time.Now().Add(time.Hour).UnixMilli())
 	// What hosts have written since the loss.
 	for name, data := range map[wire.RoomID]string{"a/live": "new", "a/same": "new", "a/closed": "new", "a/outdated": "older", "a/unsaved": ""} {
@@ -61,7 +98,7 @@ func testStore(t *testing.T, store wholeStore) {
 		got, err := store.Claim(ctx, []snapshot.ClaimRequest{{Room: name, Holder: "h#1/1", Nonce: 1, Incarnation: 1, Floor: floor, Restore: true}})
 		must(t, errors.Join(err, got[0].Err))
 		if data != "" {
-			errs, err := store.Save(ctx, []snapshot.SaveRequest{{Claim: got[0].Claim, Seq: 1, Data: bytes.Repeat([]byte(data), 2000)}})
+			errs, err := store.Save(ctx, []snapshot.SaveRequest{{Claim: got[0].Claim, Seq: 2, Data: checkpoint(floor+1, 2, data)}})
 			must(t, errors.Join(err, errs[0]))
 		}
 		if name == "a/closed" {
@@ -70,6 +107,13 @@ func testStore(t *testing.T, store wholeStore) {
 		}
 	}
 	must(t, store.Remind(ctx, []snapshot.Reminder{{Room: "a/live", Incarnation: 1, At: soon.Add(time.Hour), Version: 1}}))
+	beat, err := store.Beat(ctx, "test", 0)
+	must(t, err)
+	_, err = storeloss.Update(ctx, store, func(l *storeloss.Loss) error {
+		l.Record = storeloss.Record{Store: storeloss.ID(beat.Mark), Was: 1, Watched: true}
+		return nil
+	})
+	must(t, err)
 	must(t, store.ChangeTable(ctx, access.Table, 0, 20, map[string][]byte{"later": []byte("ban")}))
 	must(t, store.ChangeTable(ctx, "other", 0, 1, map[string][]byte{"both": []byte("new")}))
 
@@ -82,32 +126,25 @@ func testStore(t *testing.T, store wholeStore) {
 		storedump.Copy{Room: "a/idle", Key: "deploy", Expires: soon, Data: []byte("earlier")},
 	}
 	for _, name := range []wire.RoomID{"a/live", "a/same", "a/closed", "a/outdated", "a/unsaved"} {
-		backup = append(backup, room(name, 10, "old"))
+		backup = append(backup, saved(name, 10, "old"))
 	}
-	idle, gone := room("a/idle", 10, string(bytes.Repeat([]byte("large"), 10_000))), room("a/gone", 10, "")
+	idle, gone := saved("a/idle", 10, "large"), saved("a/gone", 10, "")
 	idle.Base, idle.Entries, gone.Data, gone.Closed = 5, 4000, nil, time.Now()
 	for i := range int64(idle.Entries) {
 		backup = append(backup, storedump.Entry{Room: "a/idle", Index: i, Data: fmt.Append(nil, i)})
 	}
 	backup = append(backup, idle, gone)
 
-	for _, want := range []Result{{Restored: 4, Kept: 3}, {Kept: 7}} {
-		if got, err := Run(ctx, store, backup, func(Result) {}); err != nil || got != want {
+	for _, want := range []Result{{Restored: 4, Kept: 3, Settled: true}, {Kept: 7}} {
+		if got, err := Run(ctx, store, Backup{Source: backup}, func(Result) {}); err != nil || got.Restored != want.Restored || got.Kept != want.Kept ||
+			got.Settled != want.Settled || got.Diverged != nil {
 			t.Fatalf("got %+v, %v; want %+v", got, err, want)
 		}
-	}
-	describe := func(name wire.RoomID) string {
-		loaded, err := store.Load(ctx, []wire.RoomID{name})
-		must(t, errors.Join(err, loaded[0].Err))
-		if l := loaded[0]; !l.Closed {
-			return fmt.Sprintf("%.3s %d", l.Data, l.Journal.Last())
-		}
-		return "closed"
 	}
 	for name, want := range map[wire.RoomID]string{
 		"a/live": "new 0", "a/same": "new 0", "a/closed": "closed", "a/outdated": "old 0", "a/unsaved": "old 0", "a/idle": "lar 4005", "a/gone": "closed",
 	} {
-		if got := describe(name); got != want {
+		if got := describe(t, store, name); got != want {
 			t.Errorf("%s is %q, want %q", name, got, want)
 		}
 	}
@@ -117,7 +154,7 @@ func testStore(t *testing.T, store wholeStore) {
 		t.Errorf("a/idle starts from %d bytes and %d entries", len(c.Data), len(c.Journal.Entries))
 	}
 	due, err := store.TakeDue(ctx, "a", soon, soon, 10)
-	if err != nil || len(due) != 1 || string(due[0].Data) != "work" {
+	if err != nil || len(due) != 2 || string(due[0].Data)+string(due[1].Data) != "work" {
 		t.Errorf("the reminders that are due: %+v, %v", due, err)
 	}
 	receipts, err := store.LoadReceipts(ctx, "a/idle", func(uint64) bool { return false })
@@ -133,7 +170,7 @@ func testStore(t *testing.T, store wholeStore) {
 	}
 }
 
-// Hosts read the tables at any time during a refill.
+// Hosts read the tables at any time during a merge.
 func TestBansPrecedeRoomsAndDeletionsFollowThem(t *testing.T) {
 	store := memstore.New()
 	has := func(table string) bool {
@@ -146,14 +183,14 @@ func TestBansPrecedeRoomsAndDeletionsFollowThem(t *testing.T) {
 		backup = append(backup, storedump.Row{Table: table, Name: "ann", Data: []byte("1")})
 	}
 	watched := store.Connect(func(_ context.Context, method string, do func()) error {
-		if awaited, _ := IsAwaited(t.Context(), store); method == "AddMissing" && (!awaited || !has(access.Table) || has("deletions") || has("deletions-to-repeat")) {
+		if method == "ReplaceRooms" && (!isAwaited(t, store) || !has(access.Table) || has("deletions") || has("deletions-to-repeat")) {
 			t.Error("the rooms come at the wrong time")
 		}
 		do()
 		return nil
 	})
-	_, err := Run(t.Context(), watched, append(backup, room("profile/ann", 1, "ann")), func(Result) {})
-	if awaited, _ := IsAwaited(t.Context(), store); err != nil || awaited || !has("deletions") || !has("deletions-to-repeat") {
-		t.Errorf("the refill has not finished: %v", err)
+	_, err := Run(t.Context(), watched, Backup{Source: append(backup, saved("profile/ann", 1, "ann"))}, func(Result) {})
+	if err != nil || isAwaited(t, store) || !has("deletions") || !has("deletions-to-repeat") {
+		t.Errorf("the merge has not finished: %v", err)
 	}
 }

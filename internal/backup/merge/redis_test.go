@@ -1,6 +1,6 @@
 //go:build integration
 
-package refill
+package merge
 
 import (
 	"testing"
