@@ -137,7 +137,9 @@ func (v service) install(ctx context.Context, s *settings, m *membership, r relo
 		return err
 	}
 	say := lines(func(text string) { _, _ = fmt.Fprintln(out, text) })
-	if err := v.replaceUnits(ctx, s, secret, say); err != nil {
+	if err := v.replaceUnits(ctx, s, secret, say); err != nil && isNewMachine && secret != nil { // the store refuses a wrong secret
+		return errors.Join(err, v.leave(ctx), errors.New("the units are removed again: check that the secret is the cluster's"))
+	} else if err != nil {
 		return err
 	}
 	state, err := v.data.ReadState()
