@@ -150,5 +150,7 @@ func refuseLossyUpgrade(t *testing.T, released, lossy string) {
 	if err == nil || !strings.Contains(out, `Obsolete: []string{"State.Gems"}`) || strings.Contains(out, "restarted") {
 		t.Fatalf("rollout: %v\n%s", err, out)
 	}
-	y.refuseColdStart()
+	y.replace(y.Hosts[1]) // this build must find and run the one that the release has kept
+	y.must(y.Hosts[1].Ready(y.ctx))
+	y.wantGems(5)
 }
