@@ -149,7 +149,7 @@ var only = map[string][]string{
 	"internal/state/document": {otherModules},
 	"internal/ops/api": {
 		"directory", "snapshot", "wire", "internal/ops/query", "internal/cluster/history", "internal/state/schema",
-		"internal/state/document", "internal/clientversion", "internal/sys/textfile",
+		"internal/state/document", "internal/clientversion", "internal/sys/textfile", "internal/sys/version",
 	},
 	"internal/ops/judge":  {"internal/ops/api", "wire"},
 	"internal/ops/query":  {"internal/state/document", "internal/node/flags", otherModules},

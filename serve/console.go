@@ -3,12 +3,12 @@ package serve
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/ops/turn"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/internal/sys/installation"
 )
@@ -91,7 +91,7 @@ func (srv *server) startRollback(ctx context.Context, id string, reloads chan<- 
 	case reloads <- run:
 		return <-started
 	case <-time.After(reloaderWait):
-		return errors.New("a rollout is in progress: try again when it has finished")
+		return turn.Busy(byServer)
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/limpet-games/limpet/internal/cli"
 	"github.com/limpet-games/limpet/internal/ops/judge"
 	"github.com/limpet-games/limpet/internal/ops/rollout"
+	"github.com/limpet-games/limpet/internal/ops/turn"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/internal/sys/retry"
 )
@@ -53,8 +54,12 @@ func (r reloadRequest) policy() rollout.Policy {
 	return rollout.Policy{
 		Force: r.Force, Tolerate: r.Tolerate, Accept: r.Accept, DryRun: r.DryRun, Within: cmp.Or(r.Within, rollout.DefaultWithin),
 		WatchFor: cmp.Or(r.WatchFor, rollout.DefaultWatch), Canary: r.Canary, ShortWhenQuiet: r.ShortWhenQuiet,
+		By: byServer,
 	}
 }
+
+// byServer says where the rollouts of serve run.
+const byServer = "started on this server"
 
 type reloadProgress struct {
 	Text  string `json:"text,omitempty"`
@@ -130,7 +135,7 @@ func (srv *server) handleReloads(ctx context.Context, control *net.UnixListener,
 	}
 }
 
-// maxWaiting is the number of reload commands that may wait for their turn.
+// maxWaiting is the number of clients that are served at a time. Others wait.
 const maxWaiting = 8
 
 // accept passes on a function for each request. Connections that only check whether the server runs send none.
@@ -199,10 +204,19 @@ func (srv *server) serveClient(ctx context.Context, conn net.Conn, requests chan
 		}
 		send(end)
 	}
-	select {
-	case requests <- reload:
-		<-done
-	case <-ctx.Done():
+	for {
+		select {
+		case requests <- reload:
+			<-done
+			return
+		case <-ctx.Done():
+			return
+		case <-time.After(reloaderWait):
+			if srv.reloading.Load() { // otherwise the server is still starting
+				send(reloadProgress{Done: true, Error: turn.Busy(byServer).Error()})
+				return
+			}
+		}
 	}
 }
 

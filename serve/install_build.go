@@ -76,7 +76,7 @@ func (v service) checkBuild(ctx context.Context, s *settings, r reloadRequest, o
 	switch {
 	case isMember && !sameContents(v.program(), self):
 		return fmt.Errorf("this would replace %s without a canary\nto change only the settings, run install with that file; to "+
-			"change the build, copy it there on every machine, and run limpet rollout", v.program())
+			"change the build, run its rollout command on every machine", v.program())
 	case isMember: // the file may be a build that its host has refused
 	case bs.linked(currentLink) != "":
 		return v.checkSameBuild(bs, bs.linked(currentLink))

@@ -1,12 +1,12 @@
 package serve
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/signal"
-	"syscall"
 
 	"github.com/limpet-games/limpet/internal/cli"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
@@ -16,29 +16,28 @@ import (
 const dataHelp = "data directory of limpet serve; found automatically"
 
 // rollout implements cli.Program.Rollout.
-func (a *app) rollout(o cli.RolloutOrder, std cli.Streams) (served bool, err error) {
+func (a *app) rollout(ctx context.Context, o cli.RolloutOrder, std cli.Streams) (installed bool, err error) {
 	found, err := datadir.Find(a.name, o.Data)
-	switch {
+	switch files := o.Cluster.Nodes; {
 	case err != nil:
-		return true, err
 	case found.Dir == "":
 		return false, nil
-	case found.State.Joined && !o.Undo && !sameContents(found.State.Program, self):
-		return true, fmt.Errorf("this machine belongs to a cluster: copy the build to %s on every machine, and run limpet rollout", found.State.Program)
 	case found.State.Joined:
-		return false, nil
+		err = a.rolloutInCluster(ctx, o)
 	case !found.Running:
-		return true, fmt.Errorf("limpet serve is not running in %s", found.Dir)
-	case o.Undo && len(o.Operands) > 0:
-		return true, errors.New("--undo takes no file")
-	case len(o.Operands) > 1:
-		return true, errors.New("limpet serve runs this game, so name one file, and no nodes")
+		err = fmt.Errorf("limpet serve is not running in %s", found.Dir)
+	case o.Undo && len(files) > 0:
+		err = errUndoWithFile
+	case len(files) > 1:
+		err = errors.New("limpet serve runs this game, so name one file, and no nodes")
+	default:
+		defer outlastInterrupt(std.Err)()
+		err = a.reload(found, append(files, self)[0], requestFor(o), std.Advice())
 	}
-	signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE) // finish, even if the SSH session ends
-	defer outlastInterrupt(std.Err)()
-	err = a.reload(found, append(o.Operands, self)[0], requestFor(o), std.Advice())
 	return true, cli.AdviseAccept(err, asTyped("rollout", o.Args)...)
 }
+
+var errUndoWithFile = errors.New("--undo takes no file")
 
 // asTyped returns the words that repeat a command. The path matters, because the executable is the build to deploy.
 func asTyped(command string, args []string) (words []string) {

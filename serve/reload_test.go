@@ -98,7 +98,7 @@ func TestBadBuildsLeaveTheOldOnePlaying(t *testing.T) {
 	m.serve()
 }
 
-// The server does not wait for a canary when it is asked to stop.
+// The server refuses other rollouts during a canary, and does not wait for it when it is asked to stop.
 func TestStopDuringACanary(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t, variant{Version: "v1"})
@@ -107,6 +107,8 @@ func TestStopDuringACanary(t *testing.T) {
 	m.upload("mygame", variant{Version: "v2"})
 	reload := m.start("rollout", "--watch-for", "1ms", "--canary", "1h")
 	server.logs("host-1 is the canary")
+	m.run(1, "another rollout is running", "rollout")
+	m.run(1, "another rollout is running", "rollout", "--undo")
 	server.stop()
 	if wait.Receive(t, "the reload ends", reload.exited); !strings.Contains(reload.log(), "the server is stopping") {
 		t.Errorf("the reload says:\n%s", reload.log())
@@ -253,6 +255,12 @@ func TestNodesOfACluster(t *testing.T) {
 	m.get("", "page v1")
 	m.upload("next", variant{Version: "v2"})
 	must(t, os.Rename(filepath.Join(m.home, "next"), filepath.Join(m.home, "mygame")))
+	first := m.start("rollout", "--ops", ops, "--watch-for", "0s", "--canary", "1h")
+	first.logs("host is the canary")
+	m.run(1, "another rollout is running", "rollout", "--ops", ops)
+	must(t, first.Process.Signal(syscall.SIGTERM))
+	wait.Receive(t, "the rollout ends", first.exited)
+	m.run(3, "A rollout was interrupted", "ps", "--ops", ops)
 	m.run(0, "rolled out: host, gateway", "rollout", "--ops", ops, "--watch-for", "0s")
 	ann.dials.Add(-1) // the gateway's restart costs one connection
 	ann.play("v2", "")

@@ -18,8 +18,8 @@ func (srv *server) reload(ctx context.Context, r reloadRequest, executable io.Re
 	if err != nil {
 		return srv.unchanged(err)
 	}
-	if next.Game != srv.app.name && !r.Force {
-		return srv.unchanged(fmt.Errorf("the executable is the game %q, not %q (use --force to proceed anyway)", next.Game, srv.app.name))
+	if err := srv.app.checkName(next.manifest, r.Force); err != nil {
+		return srv.unchanged(err)
 	}
 	if next.id == srv.current.id && srv.hostsAreCurrent() {
 		out.printf("build %s is already running", next.Version)
@@ -43,6 +43,14 @@ func (srv *server) reload(ctx context.Context, r reloadRequest, executable io.Re
 		return fmt.Errorf("the hosts run build %s, but its pages are not served: %w", next.Version, err)
 	}
 	srv.reportRunning(out)
+	return nil
+}
+
+// checkName returns an error if a build is of another game.
+func (a *app) checkName(m manifest, force bool) error {
+	if m.Game != a.name && !force {
+		return fmt.Errorf("the executable is the game %q, not %q (use --force to proceed anyway)", m.Game, a.name)
+	}
 	return nil
 }
 

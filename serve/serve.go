@@ -24,6 +24,7 @@ type Game struct {
 	Pages   fs.FS  // the bundled web client; nil if there is none
 	Notices string // licence notices
 	Commit  string // the subject and time of its Git commit, for operators; may be empty
+	Sources string // a hash of its code and its page, which is the same for all platforms; may be empty
 }
 
 // Main runs the command that the program's first argument names, such as serve, gatewayd or ps, and exits. For other
@@ -32,6 +33,7 @@ type Game struct {
 func Main(game Game) {
 	version.Stamp(game.Version)
 	version.StampCommit(game.Commit)
+	version.StampSources(game.Sources)
 	installation.Stamp(game.Name)
 	a := newApp(game, os.Args[0])
 	roomd.NewBackups, roomd.NewestBackup = a.newHostBackups, newestBackup

@@ -244,6 +244,8 @@ func (v service) nodeUnitText(n clusterNode) string {
 	if n.role == gatewayRole {
 		commands = v.copyCommands("ExecStartPre") + "ExecStart=" + v.program() + " gatewayd\n" + v.copyCommands("ExecReload")
 	}
+	commands += "# Without its own address, the rollout asks each node of this machine.\n" +
+		"ExecReload=env -u " + flags.EnvName("ops") + " " + v.program() + " rollout --data " + quote(string(v.data)) + "\n"
 	return v.unitWith(n.role, commands+"# It tells operators' commands that the node is running.\nRuntimeDirectory="+filepath.Base(n.Runtime)+"\n")
 }
 

@@ -30,8 +30,8 @@ type Program struct {
 	// It returns the zero Local if there is none, and an error if the user must act, for example to get access.
 	Local func(data string) (Local, error)
 
-	// Rollout deploys to the server on this machine, and reports whether there is one. It is nil unless the program is a game.
-	Rollout func(RolloutOrder, Streams) (served bool, err error)
+	// Rollout deploys to the game that is set up on this machine, and reports whether it is. It is nil unless the program is a game.
+	Rollout func(context.Context, RolloutOrder, Streams) (installed bool, err error)
 }
 
 // Local tells commands how to reach a cluster on this machine without flags.

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/signal"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/node/flags"
@@ -22,9 +24,10 @@ type rolloutFlags struct {
 }
 
 func (o *rolloutFlags) flags() *flags.Set {
-	f := flags.New("limpet rollout", "Deploys a build while people play. Under serve, that is this executable, or FILE. In a cluster, it is "+
-		"the one that is installed on the nodes: hosts, then gateways, restart in place. Exits with status 1 if the build would break "+
-		"stored rooms or lose data, or if it fails on a host; the previous build then keeps running.")
+	f := flags.New("limpet rollout", "Deploys a build while people play: this executable, or FILE. A cluster needs it installed on every "+
+		"machine, and restarts its hosts and then its gateways in place. Exits with status 1 if another rollout is running, if hosts "+
+		"would be left with different builds, if the build would break stored rooms or lose data, or if it fails on a host; the "+
+		"previous build then keeps running.")
 	f.Operands("[FILE | NODE...]", 0, 1024)
 	o.register(f)
 	f.Bool(&o.DryRun, "dry-run", "check the build, print its changes, and deploy nothing")
@@ -67,35 +70,43 @@ func runRollout(ctx context.Context, args []string, std Streams) int {
 	if o.confirm {
 		return std.Status("rollout", rollout.Confirm(ctx, o.cluster(f.Args()), printLines(std.Advice())))
 	}
+	signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE) // finish, even if the SSH session ends
+	o.By = "started on " + flags.HostName()
+	c := o.cluster(f.Args())
+	order := RolloutOrder{Policy: o.Policy, Undo: o.undo, Data: o.data, Args: args, Cluster: c, Run: func() error { return o.runInCluster(ctx, c, std) }}
 	if o.isLocal && o.program.Rollout != nil {
-		order := RolloutOrder{Policy: o.Policy, Undo: o.undo, Data: o.data, Operands: f.Args(), Args: args}
-		if served, err := o.program.Rollout(order, std); served {
+		if installed, err := o.program.Rollout(ctx, order, std); installed {
 			return std.Status("rollout", err)
 		}
 	}
-	return std.Status("rollout", AdviseAccept(o.runInCluster(ctx, f.Args(), std), append([]string{"limpet", "rollout"}, args...)...))
+	return std.Status("rollout", AdviseAccept(order.Run(), append([]string{"limpet", "rollout"}, args...)...))
 }
 
-// RolloutOrder is a rollout command for the server on this machine.
+// RolloutOrder is a rollout command for the game on this machine.
 type RolloutOrder struct {
 	rollout.Policy
-	Undo     bool
-	Data     string
-	Operands []string
-	Args     []string // as they were typed
+	Undo bool
+	Data string
+	Args []string // as they were typed
+
+	// Run executes the order on Cluster, whose Nodes are the operands at first.
+	Cluster *rollout.Cluster
+	Run     func() error
 }
 
-func (o *rolloutFlags) runInCluster(ctx context.Context, nodes []string, std Streams) error {
+func (o *rolloutFlags) runInCluster(ctx context.Context, c *rollout.Cluster, std Streams) error {
 	run, advice := rollout.Run, "limpet rollout: interrupted; nodes may run different builds\nto continue, repeat the command"
 	if o.undo {
 		run = rollout.Undo
 	} else {
 		advice += "; if a node has the new build (see limpet ps), limpet rollout --undo rolls it back"
 	}
-	if !o.DryRun {
-		defer adviseOnInterrupt(std.Err, std.program.reword(advice))()
+	if o.DryRun {
+		advice = "limpet rollout: interrupted"
 	}
-	return run(ctx, o.cluster(nodes), o.Policy, printLines(std.Advice()))
+	ctx, stop := adviseOnInterrupt(ctx, std.Err, std.program.reword(advice))
+	defer stop()
+	return run(ctx, c, o.Policy, printLines(std.Advice()))
 }
 
 func (o *rolloutFlags) cluster(nodes []string) *rollout.Cluster {

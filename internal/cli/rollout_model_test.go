@@ -13,6 +13,8 @@ import (
 
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/judge"
+	"github.com/limpet-games/limpet/internal/ops/turn"
+	"github.com/limpet-games/limpet/internal/sys/version"
 	"github.com/limpet-games/limpet/internal/testkit/localnet"
 )
 
@@ -32,6 +34,9 @@ type modelNode struct {
 	refused                bool // its installed build does not start
 	down                   bool
 	broken                 []api.BrokenReport
+	platform               string
+	released               bool // it has 0.14.0 while it runs build v1 or g1
+	claim                  turn.Slot
 
 	boot, restarts int
 	began          time.Time
@@ -101,7 +106,19 @@ func (c *modelCluster) rollout(args string, status int, builds string, says ...s
 
 func (n *modelNode) isGateway() bool { return strings.HasPrefix(n.name, "gateway") }
 
+// isOld reports whether the node knows neither claims nor contents.
+func (n *modelNode) isOld() bool { return n.released && strings.HasSuffix(n.build, "1") }
+
+// describe returns the name and the contents of a build, which is written as NAME or NAME@SOURCES.
+func (n *modelNode) describe(build string) (name string, c version.Contents) {
+	if name, _, _ = strings.Cut(build, "@"); n.isOld() {
+		return name, c
+	}
+	return name, version.Contents{Platform: cmp.Or(n.platform, "linux/amd64"), File: build + n.platform, Sources: build}
+}
+
 func (n *modelNode) start() {
+	n.claim = turn.Slot{}
 	n.began, n.vitals, n.failures, n.broken = time.Now(), api.Vitals{}, api.Failures{}, nil
 }
 
@@ -140,6 +157,23 @@ func (c *modelCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			}
 		}
 		response = h
+	case "/v1/rollout":
+		var q api.RolloutClaim
+		if err := json.NewDecoder(r.Body).Decode(&q); err != nil {
+			c.t.Error(err)
+		}
+		if c.nodes[0].isOld() { // which is the one that is asked
+			http.NotFound(w, r)
+			return
+		}
+		response = turn.Place(q, func(q api.RolloutClaim) (claims []api.RolloutClaim) {
+			for _, n := range c.nodes {
+				if !n.down && !n.isOld() {
+					claims = append(claims, n.claim.Offer(q))
+				}
+			}
+			return claims
+		})
 	case "/v1/rebalance":
 		c.rebalanced, response = true, api.BalanceAnswer{}
 	case "/v1/verdict":
@@ -161,6 +195,11 @@ func (c *modelCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			}
 		}
 		n := c.node(q.Host)
+		if err := n.claim.Admit(q.Rollout); err != nil && r.Method == http.MethodPost {
+			w.WriteHeader(http.StatusConflict)
+			response = map[string]string{"error": err.Error()}
+			break
+		}
 		response = c.restart(n, q.RestartOrder, r.Method == http.MethodPost)
 	}
 	if err := json.NewEncoder(w).Encode(response); err != nil {
@@ -174,8 +213,13 @@ func (c *modelCluster) node(name string) *modelNode {
 
 func (c *modelCluster) overview() (all api.Overview) {
 	for _, n := range c.nodes {
+		if n.build == "v1" && n.change != nil {
+			c.advance(n)
+		}
 		r := api.NodeReport{Name: n.name, Role: "host", Build: n.build, RoomCount: n.rooms - len(n.broken), Broken: n.broken,
 			UpMS: time.Since(n.began).Milliseconds(), Costs: []api.KindCost{{Kind: cmp.Or(n.kind, "reef"), Fullest: n.fullest}}}
+		r.Build, r.Contents = n.describe(n.build)
+		r.Rollout = n.claim.Claim()
 		switch {
 		case n.down:
 			all.Missing = append(all.Missing, api.Missing{Node: n.name + "#0"})
@@ -195,7 +239,8 @@ func (c *modelCluster) restart(n *modelNode, q api.RestartOrder, post bool) (s a
 	if q.Undo {
 		s, next = c.plan, n.change.From
 	}
-	s.Node, s.Build, s.State, s.Failures = fmt.Sprint(n.name, "#", n.boot), n.build, "serving", n.failures
+	s.Node, s.State, s.Failures = fmt.Sprint(n.name, "#", n.boot), "serving", n.failures
+	s.Build, _ = n.describe(n.build)
 	s.Last, s.Players = &api.Adoption{Restarts: n.restarts}, nil
 	if n.isGateway() {
 		s.Last, s.Players = nil, &api.PlayersPassed{Restarts: n.restarts}
@@ -206,7 +251,10 @@ func (c *modelCluster) restart(n *modelNode, q api.RestartOrder, post bool) (s a
 		n.change.AgoMS = time.Since(n.changed).Milliseconds()
 	}
 	if post {
-		s.Next, s.Rejections = &api.Description{Build: next}, c.rejections
+		s.Next, s.Rejections = new(api.Description), c.rejections
+		s.Next.Build, s.Next.Contents = n.describe(next)
+		s.Rebuilt = s.Next.Build == s.Build && next != n.build
+		s.RolledBack = n.change != nil && n.change.Undone && n.change.To == n.installed
 	}
 	if post && n.build == "v1" && !n.isGateway() {
 		s.Gone = c.gone

@@ -29,7 +29,7 @@ func TestRolloutConfirmsOnlyWhenAllHostsRunOneBuild(t *testing.T) {
 			for _, args := range [][]string{{"rollout", "--confirm", "host-1"}, {"rollout", "--confirm"}} {
 				confirms.Store(0)
 				status, out, errOut := say(append(args, "--ops", ops.URL)...)
-				if refused && (status != 1 || confirms.Load() != 0 || !strings.Contains(errOut, "host-2 build v1: finish the rollout first")) {
+				if refused && (status != 1 || confirms.Load() != 0 || !strings.Contains(errOut, "build v1 on host-2: finish the rollout first")) {
 					t.Errorf("%q: status %d after %d confirmations: %s", args, status, confirms.Load(), errOut)
 				}
 				if !refused && (status != 0 || confirms.Load() == 0 || !strings.Contains(out, "confirmed: ledger")) {

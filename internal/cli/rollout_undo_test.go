@@ -3,6 +3,7 @@ package cli
 import (
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
 )
@@ -23,12 +24,22 @@ func TestUndoReturnsAllNodesOnce(t *testing.T) {
 	afterRollout(t, func(c *modelCluster) {
 		c.rollout("--undo --confirm", 2, "v2 v2 v2 g2")
 		c.rollout("--undo --dry-run", 0, "v2 v2 v2 g2", "host-3 runs build v2 and would run v1", "gateway-1 runs build g2 and would run g1")
-		c.nodes[1].broken = make([]api.BrokenReport, 2)
-		c.rollout("--undo", 0, "v1 v1 v1 g1", "18 rooms running, 16 before the rollback", "is still installed", "rolled back: host-1, host-2, host-3, gateway-1")
+		c.rollout("--undo", 0, "v1 v1 v1 g1", "is still installed", "rolled back: host-1, host-2, host-3, gateway-1")
 		if !c.rebalanced {
 			t.Error("the rooms were not rebalanced")
 		}
 		c.rollout("--undo", 0, "v1 v1 v1 g1", "nothing to undo")
+	})
+}
+
+func TestUndoNamesBrokenRooms(t *testing.T) {
+	afterRollout(t, func(c *modelCluster) {
+		c.behave = func(n *modelNode, _ time.Duration, _ *second) {
+			if n.name == "host-1" && n.build == "v1" {
+				n.broken = []api.BrokenReport{{Room: "reef/a", Cause: "no route\nstack"}, {Room: "reef/b"}}
+			}
+		}
+		c.rollout("--undo", 0, "v1 v1 v1 g1", "rooms that do not run after the rollback: 2, such as reef/a: no route\n")
 	})
 }
 
@@ -96,9 +107,9 @@ func TestUndoProtectsRoomsThatThePreviousBuildCannotRead(t *testing.T) {
 
 func TestUndoMovesNoRoomsToTheBadBuild(t *testing.T) {
 	afterRollout(t, func(c *modelCluster) {
-		c.rollout("--undo host-1", 0, "v1 v2 v2 g2", "not rebalanced: build v2 still runs on host-2, host-3")
+		c.rollout("--undo host-1", 0, "v1 v2 v2 g2", "not rebalanced", "build v1 on host-1; build v2 on host-2, host-3")
 		c.nodes[1].change = nil
-		c.rollout("--undo", 1, "v1 v2 v1 g1", "not rebalanced: build v2 still runs on host-2\n")
+		c.rollout("--undo", 1, "v1 v2 v1 g1", "not rebalanced", "build v2 on host-2\n")
 		if c.rebalanced {
 			t.Error("the rooms were rebalanced")
 		}

@@ -156,7 +156,7 @@ func (r *restarter) Restart(ctx context.Context, o api.RestartOrder) (api.Restar
 	if err != nil {
 		return s, wire.Refuse(wire.CodeUnavailable, err.Error())
 	}
-	s.Next, target.Build = &api.Description{Build: next.Build}, next.Build
+	s.Next, target.Build = &api.Description{Build: next.Build, Contents: next.Contents}, next.Build
 	if o.DryRun {
 		return s, nil
 	}
@@ -220,14 +220,15 @@ func (s *settings) listener(network daemon.Network, last *handover) (net.Listene
 type description struct {
 	Build string `json:"build"`
 	// Players is the version of the handover format that it reads.
-	Players int `json:"players"`
+	Players  int              `json:"players"`
+	Contents version.Contents `json:"contents,omitzero"`
 }
 
 const handoverVersion = 1
 
 // describe prints the program's description. Its settings have been checked.
 func describe(out io.Writer) int {
-	if json.NewEncoder(out).Encode(description{version.Program(), handoverVersion}) != nil {
+	if json.NewEncoder(out).Encode(description{version.Program(), handoverVersion, version.OwnContents()}) != nil {
 		return 1
 	}
 	return 0

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os/exec"
@@ -39,6 +40,7 @@ func TestInterruptedRolloutSaysHowToContinue(t *testing.T) {
 				if err := cmd.Process.Signal(c.signal); err != nil {
 					t.Error(err)
 				}
+				_, _ = io.Copy(io.Discard, r.Body) // only then does the server notice that the command has ended
 				<-r.Context().Done()
 			})
 			node.Start()

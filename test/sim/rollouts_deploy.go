@@ -86,13 +86,16 @@ func (d *deploy) rollOut() error {
 	if !d.s.programs.supervised {
 		d.install(d.next)
 	}
+	isHarmless := d.next.has(flawless) || d.next.has(subtle)
+	if d.calm && isHarmless && !d.s.programs.supervised {
+		pick(d.r, []func(){d.forgetAHost, d.killInCanary, func() {}})()
+	}
 	err := d.operate(shipped.Run, d.good, d.next)
 	if err == nil {
 		d.s.count("releases passed", 1)
 	} else {
 		d.s.count("releases halted", 1)
 	}
-	isHarmless := d.next.has(flawless) || d.next.has(subtle)
 	switch {
 	case d.calm && isHarmless != (err == nil):
 		d.s.failf("release", "without a fault, the rollout of %s has ended with: %v", d.next, err)
@@ -100,6 +103,8 @@ func (d *deploy) rollOut() error {
 		d.s.failf("release", "the halt of %s does not name its errors: %v", d.next, err)
 	case d.calm && err != nil && !eventually(propagationTime, func() bool { return d.allRun(d.good) }):
 		d.s.failf("release", "the rollout of %s has halted without a rollback: %v", d.next, err)
+	case d.calm && err == nil:
+		d.checkEnd()
 	}
 	return err
 }
@@ -152,11 +157,16 @@ func (d *deploy) operate(command func(context.Context, shipped.Fleet, shipped.Po
 	return err
 }
 
-func (d *deploy) fleet(from, to release) shipped.Fleet {
+func (d *deploy) client() *admin.Client {
 	client := &admin.Client{Token: opsToken, HTTP: d.s.api}
 	for _, n := range slices.Concat(d.s.gateways, d.s.hosts) {
 		client.URLs = append(client.URLs, "http://"+n.ip+opsPort)
 	}
+	return client
+}
+
+func (d *deploy) fleet(from, to release) shipped.Fleet {
+	client := d.client()
 	cluster := &shipped.Cluster{Admin: client}
 	if to == d.next { // simulated gateways cannot restart in place
 		for _, h := range d.hosts {
@@ -174,6 +184,9 @@ func (d *deploy) progress(line string) {
 	d.s.notef("release: %s", line)
 	if strings.Contains(line, "is the canary") {
 		d.s.count("canaries", 1)
+		if d.calm && d.next.has(flawless) {
+			d.rollOutTwice()
+		}
 	}
 	if d.strikeIn--; d.strikeIn != -1 {
 		return

@@ -90,3 +90,28 @@ func TestScriptedBadBuildsAreRolledBack(t *testing.T) {
 		}
 	}
 }
+
+func TestScriptedMishapsOfAnOperator(t *testing.T) {
+	for name, supervised := range map[string]bool{"server": true, "cluster": false} {
+		t.Run(name, func(t *testing.T) {
+			runRelease(t, supervised, subtle, func(s *script, d *deploy) {
+				if !supervised {
+					d.forgetAHost()
+					d.killInCanary()
+				}
+				canaries := 0
+				s.must(shipped.Run(context.Background(), d.fleet(d.good, d.next), releasePolicy, func(line string) {
+					if strings.Contains(line, "is the canary") {
+						canaries++
+						d.rollOutTwice()
+					}
+				}))
+				d.checkEnd()
+				if canaries != 1 {
+					s.t.Errorf("%d canaries", canaries)
+				}
+				s.must(shipped.Undo(context.Background(), d.fleet(d.next, d.good), releasePolicy, func(string) {}))
+			})
+		})
+	}
+}

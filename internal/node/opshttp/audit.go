@@ -49,7 +49,11 @@ func (o *Server) audited(w http.ResponseWriter, r *http.Request, who Token, next
 	}
 	r.Body = io.NopCloser(bytes.NewReader(body))
 	a := serveAudited(w, r, who, next)
-	a.describe(o.log.Info(), r).Str("body", Logged(body)).Msg("operator")
+	level := zerolog.InfoLevel
+	if a.renewal {
+		level = zerolog.DebugLevel
+	}
+	a.describe(o.log.WithLevel(level), r).Str("body", Logged(body)).Msg("operator")
 }
 
 // auditedBackend serves a backend's request and logs it without the body, which can hold player data and the game's
@@ -73,6 +77,8 @@ type audit struct {
 	about  string
 	status int
 	took   time.Duration
+
+	renewal bool
 }
 
 type auditKey struct{}
@@ -95,6 +101,14 @@ func (a *audit) describe(line *zerolog.Event, r *http.Request) *zerolog.Event {
 func AuditAbout(ctx context.Context, about string) {
 	if a, ok := ctx.Value(auditKey{}).(*audit); ok {
 		a.about = wire.Clip(about, maxLogged)
+	}
+}
+
+// AuditAsRenewal says that an operator's request only repeats one that has been logged, so that it is logged at debug level.
+// Only the handler's goroutine may call it.
+func AuditAsRenewal(ctx context.Context) {
+	if a, ok := ctx.Value(auditKey{}).(*audit); ok {
+		a.renewal = true
 	}
 }
 

@@ -1,12 +1,9 @@
 package undo
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -14,29 +11,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/sys/atomicfile"
-	"github.com/limpet-games/limpet/internal/sys/version"
 )
-
-// identify returns the ID of an executable: a hash of Go's build ID, the size, and the end of the file, to which data may
-// have been appended. Reading all of it would delay a start.
-func identify(path string) (string, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	defer func() { _ = f.Close() }()
-	info, err := f.Stat()
-	if err != nil {
-		return "", err
-	}
-	const tail = 4096
-	h := sha256.New()
-	if _, err := io.Copy(h, io.NewSectionReader(f, max(0, info.Size()-tail), tail)); err != nil {
-		return "", err
-	}
-	sum := sha256.Sum256(fmt.Appendln(h.Sum(nil), version.Of(path, "devel"), info.Size()))
-	return hex.EncodeToString(sum[:8]), nil
-}
 
 func readRecord(dir string) (r record, err error) {
 	path := filepath.Join(dir, recordFile)

@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/sys/atomicfile"
+	"github.com/limpet-games/limpet/internal/sys/version"
 )
 
 // Off is the value of Config.Dir with which no builds are kept.
@@ -94,7 +95,7 @@ func Open(cfg Config) (*Keeper, error) {
 	if cfg.Dir == Off {
 		return nil, nil
 	}
-	k := &Keeper{cfg: cfg, running: sync.OnceValues(func() (string, error) { return identify(cfg.Running) })}
+	k := &Keeper{cfg: cfg, running: sync.OnceValues(func() (string, error) { return version.FileID(cfg.Running) })}
 	parent := parentDir(cfg.Dir)
 	if parent == "" {
 		return k, nil
@@ -119,8 +120,14 @@ func Open(cfg Config) (*Keeper, error) {
 
 // isReplaced reports whether another program than b is installed. From then on, b can only return on purpose.
 func (k *Keeper) isReplaced(b Build) bool {
-	id, err := identify(k.cfg.Installed)
+	id, err := version.FileID(k.cfg.Installed)
 	return err == nil && id != b.ID
+}
+
+// InstalledWasUndone reports whether the node has returned from the build that is installed.
+func (k *Keeper) InstalledWasUndone() bool {
+	c, ok := k.Last()
+	return ok && c.Undone && !k.isReplaced(c.To)
 }
 
 // parentDir returns the absolute path of Config.Dir or its default, or "" if there is none.
@@ -207,7 +214,7 @@ func (k *Keeper) Keep(h Handover) error {
 // toInstalled returns the change from the running build to the installed one, which is named next.
 func (k *Keeper) toInstalled(next string) (c Change, differs bool, err error) {
 	from, err := k.running()
-	to, toErr := identify(k.cfg.Installed)
+	to, toErr := version.FileID(k.cfg.Installed)
 	if err = errors.Join(err, toErr); err == nil && from != to && k.dir == "" {
 		err = errors.New("there is no state or cache directory: set --undo-dir")
 	}
@@ -340,7 +347,7 @@ func (k *Keeper) file(b Build) string {
 // verify checks that a build's copy is there, and that only this user can have written it.
 func (k *Keeper) verify(b Build) error {
 	path := k.file(b)
-	id, err := identify(path)
+	id, err := version.FileID(path)
 	if err == nil && id != b.ID {
 		err = fmt.Errorf("%s has been modified", path)
 	}

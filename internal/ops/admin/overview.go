@@ -61,6 +61,7 @@ func (s *server) report(rooms int) api.NodeReport {
 		Node: string(c.ID), Name: c.ID.Name(), Build: c.Version(), Link: c.Addr,
 		UpMS: time.Since(c.Began).Milliseconds(), Sees: len(view.Nodes),
 		Secrets: c.Keys.IDs(), Warnings: s.Ops.Warnings(), Commit: version.Commit(),
+		Contents: version.OwnContents(), Rollout: s.rollout.Claim(),
 	}
 	if n := view.Node(c.ID); n != nil {
 		r.Role, r.Ops, r.Kinds, r.Draining = n.Role.String(), n.Ops, n.Kinds, n.Draining

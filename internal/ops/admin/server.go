@@ -18,6 +18,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/health"
 	"github.com/limpet-games/limpet/internal/ops/signin"
 	"github.com/limpet-games/limpet/internal/ops/trend"
+	"github.com/limpet-games/limpet/internal/ops/turn"
 	"github.com/limpet-games/limpet/internal/sys/metric"
 	"github.com/limpet-games/limpet/internal/sys/pressure"
 	"github.com/limpet-games/limpet/snapshot"
@@ -77,6 +78,7 @@ type server struct {
 	watcher *health.Watcher
 	notices *noticeKeys
 	parts   partedCalls
+	rollout turn.Slot
 
 	recorder  *trend.Recorder
 	deletions *deletion.Queue // nil on gateways

@@ -228,6 +228,16 @@ func TestRejectedLoginsHaveAMessageOnlyIfTheyGoOn(t *testing.T) {
 	})
 }
 
+func TestARollingUpdateHasAMessageOnlyIfItNeverEnds(t *testing.T) {
+	inWorld(t, 1, func(w *world) {
+		mixed := health.BuildsDiffer.On("host-1", "")
+		w.has(50*time.Minute, mixed)
+		w.want()
+		w.has(15*time.Minute, mixed)
+		w.want("WARNING: Nodes run different builds")
+	})
+}
+
 func TestSymptomsHaveNoMessages(t *testing.T) {
 	inWorld(t, 1, func(w *world) {
 		alone := health.JoinsFail.On("gateway", "")

@@ -140,9 +140,14 @@ func (o *observer) sight(about subject, p api.Problem, enough int, now time.Time
 
 // sightingsNeeded returns the number of verdicts after which a problem has lasted. Anybody can have logins rejected, and one
 // burst of them stays in the verdict for health.Aftermath. Only a problem that outlasts this shows that they keep failing.
+//
+// Nodes run different builds in every rolling update of Kubernetes, and during an operator's own canary.
 func sightingsNeeded(p api.Problem) int {
-	if p.Code == health.LoginsRefused.Code {
+	switch p.Code {
+	case health.LoginsRefused.Code:
 		return beginsAfter + int(health.Aftermath/roundInterval)
+	case health.BuildsDiffer.Code:
+		return int(health.MaxRolloutTime / roundInterval)
 	}
 	return beginsAfter
 }

@@ -2,6 +2,8 @@ package api
 
 import (
 	"time"
+
+	"github.com/limpet-games/limpet/internal/sys/version"
 )
 
 // HostName is a request that only names a host.
@@ -80,6 +82,9 @@ type NodeReport struct {
 
 	// Commit has the subject and time of the Git commit of Build, if they are known.
 	Commit string `json:"commit,omitempty"`
+
+	Contents version.Contents `json:"contents,omitzero"` // of Build
+	Rollout  RolloutClaim     `json:"rollout,omitzero"`  // the latest that the node knows of
 }
 
 // IsolatedReport describes the process of an isolated kind, which joins the cluster as a host of its own.

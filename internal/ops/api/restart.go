@@ -2,6 +2,7 @@ package api
 
 import (
 	"github.com/limpet-games/limpet/internal/state/schema"
+	"github.com/limpet-games/limpet/internal/sys/version"
 )
 
 // RestartRequest selects a node and the options of its handover.
@@ -17,7 +18,7 @@ type RestartOrder struct {
 
 	// Undo runs the build from before the node's last BuildChange instead of the installed program.
 	Undo bool `json:"undo,omitempty"`
-	// Rollout is recorded in the BuildChange that this restart makes.
+	// Rollout is the ID of the rollout that gives the order. It is recorded in the BuildChange that this restart makes.
 	Rollout string `json:"rollout,omitempty"`
 	// Trial makes the node return to its previous build if it has to start again before its Verdict.
 	Trial bool `json:"trial,omitempty"`
@@ -117,6 +118,8 @@ type RestartState struct {
 	Rejections []Rejection `json:"rejections,omitempty"`
 	// Rehearsal is set in the plan of a host that checks builds, and while it rehearses its next program.
 	Rehearsal *Rehearsal `json:"rehearsal,omitempty"`
+	// RolledBack, set only in a plan, reports that the node has returned from the installed build.
+	RolledBack bool `json:"rolled_back,omitempty"`
 }
 
 // Rejection is a change by which a program rejects what clients or backends send to a handler, or takes a field of the shared
@@ -213,6 +216,8 @@ type PlayersPassed struct {
 type Description struct {
 	Build string            `json:"build"`
 	Kinds []KindDescription `json:"kinds"`
+
+	Contents version.Contents `json:"contents,omitzero"`
 }
 
 // KindDescription describes a kind that a program serves.

@@ -3,6 +3,7 @@ package health
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/ops/api"
@@ -58,6 +59,9 @@ const (
 	redeploy = "If the new build is the cause, deploy the previous one again (on Kubernetes: helm rollback). "
 )
 
+// MaxRolloutTime is how long a rolling upgrade may be expected to take.
+const MaxRolloutTime = time.Hour
+
 // blameBuild says in words that a problem began after a new build, unless the whole cluster shows otherwise: the
 // problem is older than the build, or the build has long been running elsewhere.
 func (j *verdict) blameBuild(p *api.Problem) {
@@ -66,7 +70,7 @@ func (j *verdict) blameBuild(p *api.Problem) {
 	}
 	if p.Since.Before(p.After.Since) || slices.ContainsFunc(j.reporting, func(n reportingNode) bool {
 		since := n.report.BuildSince
-		return n.report.Build == p.After.Build && n.Role == directory.RoleHost && !since.IsZero() && p.After.Since.Sub(since) > maxRolloutTime
+		return n.report.Build == p.After.Build && n.Role == directory.RoleHost && !since.IsZero() && p.After.Since.Sub(since) > MaxRolloutTime
 	}) {
 		p.After = nil
 		return

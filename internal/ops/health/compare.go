@@ -13,10 +13,7 @@ import (
 
 // This file finds the problems that only a comparison of several nodes reveals.
 
-const (
-	viewSettleTime = 30 * time.Second // how long a view must be stable before a difference counts
-	maxRolloutTime = time.Hour        // after this, mixed builds are no longer taken for a rolling upgrade
-)
+const viewSettleTime = 30 * time.Second // how long a view must be stable before a difference counts
 
 // compareViews finds nodes that see a different number of hosts than the majority.
 func (j *verdict) compareViews() {
@@ -36,28 +33,6 @@ func (j *verdict) compareViews() {
 	for _, n := range j.reporting {
 		if steady(n) && n.health.Hosts != most {
 			j.add(ViewsDiffer.On(n.ID.Name(), fmt.Sprintf("sees %s, while most see %d", plural(n.health.Hosts, "host"), most)))
-		}
-	}
-}
-
-// compareBuilds finds nodes with the same role and kinds that have run different builds for longer than maxRolloutTime.
-func (j *verdict) compareBuilds() {
-	jobs := map[string]map[string]int64{} // by role and kinds: the longest uptime of each build
-	job := func(n reportingNode) string { return n.Role.String() + " " + strings.Join(n.Kinds, " ") }
-	for _, n := range j.reporting {
-		builds := jobs[job(n)]
-		if builds == nil {
-			builds = map[string]int64{}
-			jobs[job(n)] = builds
-		}
-		builds[n.report.Build] = max(builds[n.report.Build], n.report.UpMS)
-	}
-	for _, builds := range jobs {
-		maps.DeleteFunc(builds, func(_ string, up int64) bool { return up < maxRolloutTime.Milliseconds() })
-	}
-	for _, n := range j.reporting {
-		if builds := jobs[job(n)]; len(builds) > 1 {
-			j.add(BuildsDiffer.On(n.ID.Name(), n.report.Build))
 		}
 	}
 }

@@ -442,9 +442,17 @@ var (
 		Title: "Nodes run releases of Limpet that are not meant to work together", Runbook: "LimpetBuildsDiffer",
 		Do:       "Stop the nodes of one of those releases, or give them the release in between. Upgrade one release at a time.",
 		doServed: "Restart the server with the build that it should run."})
+	RolloutInterrupted = condition(byComparison, api.Warning, "rollout_interrupted", Condition{
+		Title: "A rollout was interrupted", Runbook: "LimpetBuildsDiffer",
+		Do: "Finish it with limpet rollout, or take it back with limpet rollout --undo. If it was a rollback, repeat that."})
 	BuildsDiffer = condition(byComparison, api.Warning, "builds_differ", Condition{
-		Title: "Nodes have run different builds for more than an hour", Runbook: "LimpetBuildsDiffer",
-		Do: "Finish the rolling upgrade (limpet rollout), or roll back."})
+		Title: "Nodes run different builds", Runbook: "LimpetBuildsDiffer",
+		Do: "Install one build on every machine and run limpet rollout, or go back with limpet rollout --undo. On Kubernetes, " +
+			"wait for the update to end, or run helm rollback.",
+		doServed: "Deploy a build with limpet rollout, or go back with limpet rollout --undo."})
+	RolloutRunning = condition(byComparison, api.Hint, "rollout_running", Condition{
+		Title: "A rollout is running", Runbook: "LimpetBuildsDiffer",
+		Do: "Wait for it to end. Until then, other rollouts and restarts in place are refused."})
 	NotReady = condition(byAll, api.Warning, "not_ready", Condition{
 		Title: "Nodes are not ready", Runbook: "LimpetNotReady", Status: "not ready", lasts: 10,
 		Do: "Check the reasons that they report, and their logs."})

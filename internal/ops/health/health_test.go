@@ -110,7 +110,7 @@ func TestConditionsAreInTheRunbook(t *testing.T) {
 func TestVerdictComparesNodes(t *testing.T) {
 	host := func(name, build string, sees int, secrets ...string) dispatch.Result[api.NodeReport] {
 		return dispatch.Result[api.NodeReport]{Node: &directory.Node{ID: directory.MakeNodeID(name, 1), Role: directory.RoleHost, Kinds: []string{"chat"}},
-			Value: api.NodeReport{Name: name, Build: build, Secrets: secrets, UpMS: 2 * maxRolloutTime.Milliseconds(), RoomCount: 1,
+			Value: api.NodeReport{Name: name, Role: "host", Build: build, Secrets: secrets, RoomCount: 1,
 				Health: &api.NodeHealth{Status: api.StatusOK, Hosts: sees, SteadyMS: viewSettleTime.Milliseconds()}}}
 	}
 	gate := dispatch.Result[api.NodeReport]{Node: &directory.Node{ID: directory.MakeNodeID("gateway-1", 1), Role: directory.RoleGateway}}

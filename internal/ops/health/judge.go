@@ -27,7 +27,7 @@ func Judge(reports []dispatch.Result[api.NodeReport], known []api.Problem) api.H
 	}
 	j.addGoneNodes(reports)
 	j.compareViews()
-	j.compareBuilds()
+	j.checkRollout()
 	j.compareSecrets()
 	j.checkCapacity()
 	j.checkBackupsAreMade()

@@ -48,7 +48,7 @@ func (c *Cluster) undo(ctx context.Context, r *run) error {
 	}
 	back, stuck, last := lastRollout(nodes)
 	switch {
-	case r.halted && (last == nil || last.Rollout != r.id): // an earlier rollout stays
+	case r.halted && (last == nil || (last.Rollout != r.id && !last.OnTrial)): // an earlier rollout stays if it has passed
 		return leftBehind(r.changedNodes(nodes), silent)
 	case last == nil:
 		return errors.Join(errors.New("no node has kept a previous build: "+byHand), leftBehind(nil, silent))
@@ -73,10 +73,8 @@ func (c *Cluster) undo(ctx context.Context, r *run) error {
 	if errors.As(failed, new(unreadableError)) || ctx.Err() != nil {
 		return failed
 	}
-	if slices.ContainsFunc(back, func(n api.NodeReport) bool { return n.Role != "gateway" }) {
-		r.settle(ctx, all.Hosts, undoneBuilds(nodes, back))
-	}
-	r.report.linef("build %s is still installed, but only a rollout or a restart in place runs it", last.To)
+	r.returned = slices.ContainsFunc(back, func(n api.NodeReport) bool { return n.Role != "gateway" })
+	r.report.linef("where build %s is still installed, only a rollout or a restart in place runs it", last.To)
 	if err := errors.Join(failed, leftBehind(stuck, silent)); err != nil {
 		return err
 	}
@@ -183,16 +181,6 @@ func lastRollout(nodes []changedNode) (back, stuck []api.NodeReport, last *api.B
 		}
 	}
 	return back, stuck, last
-}
-
-// undoneBuilds returns the builds that the nodes in back leave, if their names identify them.
-func undoneBuilds(nodes []changedNode, back []api.NodeReport) (builds []string) {
-	for _, n := range nodes {
-		if c := n.change; len(namedNodes(back, []string{n.Name})) > 0 && c.From != c.To {
-			builds = append(builds, c.To)
-		}
-	}
-	return builds
 }
 
 // absentNodes returns the names of the nodes that do not respond, or have crashed and not returned.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/ops/health"
 )
 
 // Confirm makes the last rollout permanent: rooms are saved in the new state versions from now on.
@@ -18,8 +19,10 @@ func Confirm(ctx context.Context, c *Cluster, report Report) error {
 	if err != nil {
 		return err
 	}
-	if err := oneBuild(r.cluster.Hosts); err != nil { // check all hosts: a confirmation is cluster-wide
-		return err
+	// A confirmation is cluster-wide, so it also concerns hosts that are not named, and those of other programs.
+	concerned := func(a, b *api.NodeReport) bool { return a.Build != b.Build || health.SameJob(a, b) }
+	if mixed := health.Mixed(r.cluster.Hosts, concerned); len(mixed) > 0 {
+		return fmt.Errorf("the hosts run different builds: %s: finish the rollout first", health.DescribeBuilds(mixed))
 	}
 	return r.confirmAll(ctx, hosts)
 }
@@ -37,17 +40,6 @@ func (r *run) unconfirmed(ctx context.Context, hosts []api.NodeReport) []string 
 		}
 	}
 	return slices.Sorted(maps.Keys(open))
-}
-
-// oneBuild checks that all hosts run the same build.
-func oneBuild(hosts []api.NodeReport) error {
-	for _, n := range hosts {
-		if n.Build != hosts[0].Build {
-			return fmt.Errorf("%s runs build %s, %s build %s: finish the rollout first", hosts[0].Name, hosts[0].Build,
-				n.Name, n.Build)
-		}
-	}
-	return nil
 }
 
 // confirmAll makes the hosts save rooms in the new state versions. The confirmation is recorded in the store, so it

@@ -99,6 +99,9 @@ func (r *run) forces(name string) bool { return r.Force || r.halted || len(r.pla
 // planNode asks a node what a restart would change.
 func (r *run) planNode(ctx context.Context, name string) (api.RestartState, error) {
 	s, err := r.fleet.planNode(ctx, r, name)
+	if isResumed(s) { // they are the new build's own, and excuse nothing
+		s.Failures = api.Failures{}
+	}
 	r.plans[name] = s
 	return s, err
 }

@@ -35,11 +35,17 @@ type Policy struct {
 	// ShortWhenQuiet shortens the canary's time alone if few players are connected.
 	// The whole rollout still lasts for Canary.
 	ShortWhenQuiet bool
+
+	By string // where the rollout runs, for whoever finds it in progress
 }
 
 // A Fleet is a set of nodes with a way of keeping builds. It is a [*Cluster] or a [*Server], and serves for one call.
 type Fleet interface {
 	client() *admin.Client
+	// names returns those of its nodes, or none if it is the whole cluster.
+	names() []string
+	// together reports whether two nodes must get the same build.
+	together(a, b *api.NodeReport) bool
 	// prepare does what precedes the plan, and returns the nodes to restart.
 	prepare(context.Context, *run) (hosts, gateways []api.NodeReport, err error)
 	// planNode asks a node what its restart would change.
@@ -60,6 +66,10 @@ type run struct {
 	undo   bool                    // it is a rollback
 	halted bool                    // the rollback follows a halt, so nothing is asked
 	abort  context.CancelCauseFunc // interrupts a rollout; any goroutine may call it
+	claim  *claim
+
+	begun    bool // a node has been told to restart
+	returned bool // hosts have gone back to their previous builds
 
 	id             string
 	began          time.Time
@@ -81,10 +91,10 @@ func newRun(f Fleet, p Policy, report Report) *run {
 // Run rolls out a build. If the operator could accept what has halted it, [judge.Names] finds that in the error.
 func Run(ctx context.Context, f Fleet, p Policy, report Report) error {
 	r := newRun(f, p, report)
-	ctx, r.abort = context.WithCancelCause(ctx)
-	defer r.abort(nil)
-	restarted, err := r.roll(ctx)
-	return f.conclude(ctx, r, restarted, err)
+	return r.drive(ctx, func(ctx context.Context) error {
+		restarted, err := r.roll(ctx)
+		return f.conclude(ctx, r, restarted, err)
+	})
 }
 
 // Undo returns the nodes to the build from before the last rollout, and spreads the rooms again. Unlike Run, it goes ahead
@@ -92,7 +102,32 @@ func Run(ctx context.Context, f Fleet, p Policy, report Report) error {
 func Undo(ctx context.Context, f Fleet, p Policy, report Report) error {
 	r := newRun(f, p, report)
 	r.undo = true
-	return f.undo(ctx, r)
+	return r.drive(ctx, func(ctx context.Context) error { return f.undo(ctx, r) })
+}
+
+// drive runs the steps of a rollout or a rollback while no other can run, and checks what they have left.
+func (r *run) drive(ctx context.Context, steps func(context.Context) error) error {
+	stepping, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
+	r.abort, r.claim = abort, &claim{client: r.client, lose: abort, ours: api.RolloutClaim{ID: r.id, By: r.By}}
+	if err := r.claim.take(ctx); err != nil {
+		return err
+	}
+	release := r.claim.keep(ctx)
+	err := steps(stepping)
+	if lost := lostClaim(stepping); lost != nil {
+		_ = release(false) // the other rollout has replaced the claim
+		return lost
+	}
+	finished := !r.DryRun && ctx.Err() == nil && (r.begun || err == nil)
+	if finished {
+		r.settle(ctx)
+		err = errors.Join(err, r.checkRunning(ctx))
+	}
+	if err := release(finished); err != nil {
+		r.report.linef("warning: limpet ps may show this rollout as interrupted: %v", err)
+	}
+	return err
 }
 
 // roll reports the plan, then restarts the nodes one at a time.
@@ -105,6 +140,9 @@ func (r *run) roll(ctx context.Context) (restarted []api.NodeReport, err error) 
 		return nil, r.withObsolete(err)
 	}
 	gateways = r.planGateways(ctx, gateways)
+	if err := r.checkInstalled(slices.Concat(hosts, gateways), r.fleet.together); err != nil {
+		return nil, err
+	}
 	if r.DryRun {
 		return nil, nil
 	}

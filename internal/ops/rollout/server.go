@@ -10,6 +10,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/ops/health"
 	"github.com/limpet-games/limpet/internal/ops/judge"
 	"github.com/limpet-games/limpet/internal/ops/rehearsal"
 )
@@ -39,6 +40,15 @@ type serverHost struct {
 var errStopping = errors.New("the server is stopping")
 
 func (s *Server) client() *admin.Client { return s.Admin }
+
+func (s *Server) names() (names []string) {
+	for _, h := range s.Supervisor.Hosts() {
+		names = append(names, h.Name())
+	}
+	return names
+}
+
+func (*Server) together(a, b *api.NodeReport) bool { return health.SameJob(a, b) }
 
 func (s *Server) host(name string) *serverHost {
 	return s.hosts[slices.IndexFunc(s.hosts, func(h *serverHost) bool { return h.Name() == name })]
@@ -122,7 +132,7 @@ func (s *Server) revive(ctx context.Context, r *run, h *serverHost) error {
 	if err := h.Assign(s.To); err != nil {
 		return err
 	}
-	s.begun = append(s.begun, h)
+	s.begun, r.begun = append(s.begun, h), true
 	h.Replace()
 	if err := r.awaitBuild(ctx, h); err != nil {
 		h.crashed.Store(true)

@@ -6,10 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/sys/retry"
 )
@@ -41,28 +39,11 @@ func (s *Server) rollBack(ctx context.Context, r *run, cause error) error {
 			stuck = errors.Join(stuck, fmt.Errorf("%s: %w", h.Name(), err))
 		}
 	}
+	r.returned = len(back) > 0
 	if stuck != nil {
 		return errors.Join(cause, stuck)
 	}
-	all, err := admin.GetCluster.Call(ctx, r.client, api.ClusterRequest{Rooms: 1})
-	if err != nil {
-		err = fmt.Errorf("failed to look for broken rooms after the rollback (ps lists them): %w", err)
-	}
-	return Unchanged(errors.Join(cause, err, brokenRooms(all.Hosts)), s.From)
-}
-
-// brokenRooms returns an error if hosts have rooms that they cannot run. A rollback may leave some, if they have saved
-// what the previous build cannot load.
-func brokenRooms(hosts []api.NodeReport) error {
-	var all []api.BrokenReport
-	for _, h := range hosts {
-		all = append(all, h.Broken...)
-	}
-	if len(all) == 0 {
-		return nil
-	}
-	why, _, _ := strings.Cut(all[0].Cause, "\n")
-	return fmt.Errorf("rooms that do not run after the rollback: %d, such as %s: %s", len(all), all[0].Room, why)
+	return Unchanged(cause, s.From)
 }
 
 // undo can be rejected only by its rehearsal and its plan.
@@ -88,10 +69,7 @@ func (s *Server) undo(ctx context.Context, r *run) error {
 			failed = errors.Join(failed, fmt.Errorf("%s: %w", h.Name(), err))
 		}
 	}
-	if failed == nil && len(s.Supervisor.Hosts()) > 1 {
-		r.awaitRooms(ctx)
-		r.spread(ctx)
-	}
+	r.begun, r.returned = true, len(back) > 0
 	return failed
 }
 

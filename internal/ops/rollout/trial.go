@@ -3,6 +3,7 @@ package rollout
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -38,26 +39,44 @@ type upgradedHost struct {
 	since      time.Time
 }
 
-// newTrial moves the best canary, which is the host with the fullest room, to the front of hosts.
+// newTrial moves the best canary to the front of hosts. That is one which an interrupted rollout has left on trial, or else the
+// host with the fullest room.
 func (r *run) newTrial(ctx context.Context, hosts []api.NodeReport) *trial {
 	t := &trial{run: r}
-	if r.Canary == 0 || !slices.ContainsFunc(hosts, func(n api.NodeReport) bool { return changes(r.plans[n.Name]) }) {
+	if r.Canary == 0 || !slices.ContainsFunc(hosts, func(n api.NodeReport) bool { return isUntried(r.plans[n.Name]) }) {
 		return t
 	}
-	if !slices.ContainsFunc(r.cluster.Hosts, func(n api.NodeReport) bool { return n.RoomCount > 0 }) {
+	now, err := admin.GetCluster.Call(ctx, r.client, api.ClusterRequest{Rooms: 1}) // a rehearsal may have taken minutes
+	if err != nil || len(now.Missing) > 0 {
+		now = r.cluster
+	}
+	if countRooms(now.Hosts) == 0 {
 		r.report("no rooms are running, so there is no canary")
 		return t
 	}
 	rank := func(n api.NodeReport) int {
-		if !changes(r.plans[n.Name]) {
-			return -1
+		switch plan := r.plans[n.Name]; {
+		case changes(plan):
+			return now.Fullest(n.Name, "") + min(1, countRooms(namedNodes(now.Hosts, []string{n.Name})))
+		case isUntried(plan):
+			return math.MaxInt
 		}
-		return r.cluster.Fullest(n.Name, "") + min(1, n.RoomCount)
+		return -1
 	}
 	slices.SortStableFunc(hosts, func(a, b api.NodeReport) int { return cmp.Compare(rank(b), rank(a)) })
 	h, _ := admin.GetHealth.Call(ctx, r.client, admin.Nothing{}) // without it, no problem is excused
-	t.length, t.excused = r.Canary, h.Problems
+	t.length, t.excused = r.Canary, slices.DeleteFunc(h.Problems, func(p api.Problem) bool {
+		return !slices.ContainsFunc(p.Nodes, t.hasPreviousBuild)
+	})
 	return t
+}
+
+// isUntried reports whether a plan's build is new to its node, or still on trial there.
+func isUntried(plan api.RestartState) bool { return changes(plan) || isResumed(plan) }
+
+// isResumed reports whether a node already has the build of its plan, from a rollout that was interrupted before its verdict.
+func isResumed(plan api.RestartState) bool {
+	return plan.Next != nil && !changes(plan) && plan.Change != nil && plan.Change.OnTrial
 }
 
 // changes reports whether a plan has another build.
@@ -197,7 +216,8 @@ func eventOf(p api.Problem) (_ api.EventType, halts bool) {
 }
 
 func (t *trial) hasPreviousBuild(node string) bool {
-	return !slices.ContainsFunc(t.upgraded, func(h upgradedHost) bool { return h.name == hostOf(node) })
+	name := hostOf(node)
+	return !isResumed(t.plans[name]) && !slices.ContainsFunc(t.upgraded, func(h upgradedHost) bool { return h.name == name })
 }
 
 func describeProblem(p api.Problem) string {

@@ -103,6 +103,17 @@ func TestTutorial(t *testing.T) {
 	r.sh(r.server, "sudo rm -r /var/lib/limpet-mygame/store")
 	returns("the move to a cluster")
 	b.do("play")
+	r.sh(r.server, `runs() { cmp "$1" "/proc/$(mygame restart "$host" --dry-run --json | sed -n 's/.*"pid": \([0-9]*\).*/\1/p')/exe"; }
+		host=$(. /etc/limpet-mygame/host.env; echo "$LIMPET_NAME")
+		printf '%s\n' LIMPET_CANARY=0 LIMPET_WATCH_FOR=100ms >>/etc/limpet-mygame/host.env
+		echo third >>mygame; sudo ./mygame rollout --watch-for 100ms; runs mygame; cmp mygame /usr/local/bin/mygame
+		cp mygame fourth; echo fourth >>fourth; sudo ./fourth rollout --dry-run; cmp mygame /usr/local/bin/mygame
+		sudo install fourth /usr/local/bin/mygame; sudo systemctl reload mygame-host; runs fourth
+		sudo systemctl reload mygame-gateway`)
+	if n := strings.Count(r.logged(), "the installed build is already running"); n != 1 {
+		t.Errorf("%d reloads had nothing to deploy, want that of the gateway", n)
+	}
+	returns("the rollouts in a cluster")
 	for _, name := range []string{"send", "join", "rollout"} { // test/install-check runs these, on two machines
 		r.drill(name)
 	}

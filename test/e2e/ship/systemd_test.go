@@ -97,6 +97,9 @@ func (s *systemd) commands(unit, directive string) (all []*exec.Cmd, err error) 
 			}
 			cmd := exec.Command("sh", "-ec", setup+script)
 			cmd.Env = []string{"PATH=/usr/local/bin:/usr/bin:/bin", "NOTIFY_SOCKET=" + s.notify.LocalAddr().String()}
+			if main := s.main[unit]; main != nil {
+				cmd.Env = append(cmd.Env, fmt.Sprint("MAINPID=", main.Process.Pid))
+			}
 			cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = s.log, s.log, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 			all = append(all, cmd)
 		}

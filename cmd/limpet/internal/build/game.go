@@ -24,6 +24,7 @@ type game struct {
 	goPackage
 	name, version string
 	commit        string // see serve.Game
+	codeHash      []byte
 	tool          *tool
 	work          string // temporary directory
 }
@@ -55,6 +56,9 @@ func openGame(ctx context.Context, c Config, work, platform string) (*game, erro
 		return nil, err
 	}
 	g.name = path.Base(majorVersion.ReplaceAllString(g.ImportPath, ""))
+	if g.codeHash, err = g.hashCode(ctx); err != nil {
+		return nil, err
+	}
 	if !withCgo() {
 		// Some of these, such as SQLite drivers, compile without cgo and then fail when they are used.
 		out, err := t.run(ctx, append(target(platform), "CGO_ENABLED=1"), "list", t.mod, "-e", "-deps", "-f",

@@ -43,7 +43,7 @@ var index = [...]struct {
 %s}
 
 func init() {
-	game := serve.Game{Name: %q, Version: %q, Notices: notices, Commit: %q}
+	game := serve.Game{Name: %q, Version: %q, Notices: notices, Commit: %q%s}
 	if len(index) > 0 {
 		files := pageFS{}
 		for _, f := range index {
@@ -73,10 +73,14 @@ func (g *game) generate(page *bundle.Page, notices string) (overlay string, err 
 			fmt.Fprintf(&index, "\t{%q, %d, %d},\n", name, starts[sum], starts[sum]+len(content))
 		}
 	}
+	sources := ""
+	if g.hasSourcesField() {
+		sources = fmt.Sprintf(", Sources: %q", g.hashSources(index.Bytes(), packed.Bytes()))
+	}
 	replaced := map[string]string{}
 	for name, content := range map[string][]byte{
 		generated + ".go":          fmt.Appendf(nil, "package main\n\nimport _ %q\n", g.ImportPath+"/"+generated),
-		generated + "/main.go":     fmt.Appendf(nil, source, index.Bytes(), g.name, g.version, g.commit),
+		generated + "/main.go":     fmt.Appendf(nil, source, index.Bytes(), g.name, g.version, g.commit, sources),
 		generated + "/pagefs.go":   []byte(strings.Replace(pageFSSource, "package build", "package "+generated, 1)),
 		generated + "/notices.txt": []byte(notices),
 		generated + "/page.bin":    packed.Bytes(),
