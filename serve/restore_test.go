@@ -27,7 +27,9 @@ func putRoom(t *testing.T, store snapshot.Store, room wire.RoomID) {
 	t.Helper()
 	got, err := store.Claim(wait.Context(t), []snapshot.ClaimRequest{{Room: room, Holder: "gone#1/1", Nonce: 1, Mode: wire.ModeCreate}})
 	must(t, err)
-	errs, err := store.Save(wait.Context(t), []snapshot.SaveRequest{{Claim: got[0].Claim, Seq: 1, Data: []byte(room)}})
+	data, err := snapshot.Encode(snapshot.Header{Kind: room.Kind(), Incarnation: got[0].Claim.Incarnation, Epoch: got[0].Claim.Epoch, Seq: 1}, []byte(room))
+	must(t, err)
+	errs, err := store.Save(wait.Context(t), []snapshot.SaveRequest{{Claim: got[0].Claim, Seq: 1, Data: data}})
 	must(t, errors.Join(err, errs[0]))
 }
 
@@ -35,7 +37,7 @@ func hasRoom(t *testing.T, store snapshot.Store, room wire.RoomID) bool {
 	t.Helper()
 	got, err := store.Load(wait.Context(t), []wire.RoomID{room})
 	must(t, err)
-	return string(got[0].Data) == string(room)
+	return strings.HasSuffix(string(got[0].Data), string(room))
 }
 
 func (m *machine) leavesNothing() {

@@ -17,7 +17,7 @@ type Store interface {
 	List(ctx context.Context, cursor string, most int) ([]snapshot.Entry, string, error)
 }
 
-// Identified is a store that can lose a part of its data with its ID, and that an import can fill.
+// Identified is a store like Redis: it can fail over, or lose a part of its data with its ID, and an import can fill it.
 type Identified interface {
 	// Identify returns the store's [snapshot.Beat.Mark], and the ID of the store with which it was last filled, if any. It
 	// changes nothing.
@@ -104,7 +104,7 @@ var ErrAwaitsRestore = errors.New("the store lacks confirmed writes")
 // Check is like [Compare], but opens the record. It returns ErrAwaitsRestore if any room waits, for whatever reason.
 func Check(ctx context.Context, store Store, b Backup) (has Stamp, err error) {
 	found, has, err := Compare(ctx, store, b)
-	if err == nil && found.Older {
+	if _, canFailOver := store.(Identified); err == nil && found.Older && canFailOver {
 		if !retry.Sleep(ctx, repairTime) {
 			return has, context.Cause(ctx)
 		}

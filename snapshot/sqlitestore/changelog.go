@@ -26,6 +26,8 @@ type ChangeLog struct {
 	catalog catalog
 	id      string
 	note    []byte
+	// anyBytes is set by tests whose rooms have no real checkpoints. Otherwise such data is damage.
+	anyBytes bool
 }
 
 // OpenChangeLog opens the log of the store in dir. It begins a new one if there is none, if it is damaged or too long, or if the

@@ -32,10 +32,12 @@ type layerWriter struct {
 	out     *cbor.Encoder
 	raw     io.Writer // below out
 	damaged []string
+
+	anyBytes bool // see ChangeLog
 }
 
 func (l *ChangeLog) newLayer(out io.Writer) *layerWriter {
-	return &layerWriter{conn: l.conn, layout: l.catalog.layout, out: cbor.NewEncoder(out), raw: out}
+	return &layerWriter{conn: l.conn, layout: l.catalog.layout, out: cbor.NewEncoder(out), raw: out, anyBytes: l.anyBytes}
 }
 
 // yield lets the caller's writer pace or cancel work that writes nothing.

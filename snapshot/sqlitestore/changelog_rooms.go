@@ -75,7 +75,8 @@ func (w *layerWriter) completeRoom(t copiedTable, u *unit) error {
 	switch _, err := snapshot.ReadHeader(r.data); {
 	case err == nil:
 		set("prev", nil) // it only stands in for a damaged checkpoint, and would double the size
-	case errors.Is(err, snapshot.ErrDamaged) && !snapshot.IsAside(r.name):
+	case len(r.data) == 0, snapshot.IsAside(r.name), w.anyBytes:
+	case errors.Is(err, snapshot.ErrDamaged), errors.Is(err, snapshot.ErrTruncated), errors.Is(err, snapshot.ErrNotCheckpoint):
 		return damagef("%v", err)
 	}
 	return nil

@@ -74,6 +74,7 @@ func TestLayersEqualABackupOfTheirInstant(t *testing.T) {
 		change := func() { w.step(); w.changeOtherTables() }
 		log, err := OpenChangeLog(ctx, dirs[0])
 		must(t, err)
+		log.anyBytes = true
 		defer func() { must(t, log.Close()) }()
 		since, err := log.EndRound(ctx)
 		must(t, err)
@@ -117,6 +118,7 @@ func testLayersHave(t *testing.T, seq int, fill func(*testing.T, string) (*Store
 		s, _ := fill(t, dir)
 		log, err := OpenChangeLog(ctx, dir)
 		must(t, err)
+		log.anyBytes = true
 		var layers [2]bytes.Buffer
 		_, errAll := log.WriteAll(ctx, &layers[0])
 		_, _, errSince := log.WriteSince(ctx, 0, &layers[1])

@@ -12,6 +12,7 @@ import (
 
 	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/internal/clientversion"
+	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -30,6 +31,16 @@ func (s *simulation) verifyCluster() {
 	}
 	if !eventually(90*time.Second, agree) { // the directory's anti-entropy takes up to a minute
 		s.failf(subject, "%s", disagreement)
+	}
+}
+
+// verifyNoLoss checks that no fault has looked like a loss, for which rooms would wait. None of them loses more than hosts repeat.
+func (s *simulation) verifyNoLoss() {
+	for _, n := range s.hosts {
+		var loss api.Loss
+		if err := s.get(n, "/v1/loss", &loss); err == nil && len(loss.Waiting) > 0 {
+			s.failf(n.name, "rooms wait for a restore: %q", loss.Waiting)
+		}
 	}
 }
 

@@ -57,13 +57,13 @@ func (*clusterBackups) kinds(*process) []rooms.Kind { return nil }
 // startingBackups has, by the value of --backup-dir, the function that makes a host's agent. Simulations run side by side.
 var startingBackups sync.Map
 
-// bucketsOfHosts has, by the same value, the function that reads a host's newest backup.
-var bucketsOfHosts sync.Map
+// newestBackups has, by the same value, the function that reads a host's newest backup.
+var newestBackups sync.Map
 
 func init() {
 	roomd.NewestBackup = func(ctx context.Context, cfg roomd.BackupConfig) (storeloss.Backup, error) {
-		r, _ := bucketsOfHosts.Load(cfg.Dir)
-		return offsite.NewestOfCluster(ctx, r.(remote.Repository), cfg.Store)
+		read, _ := newestBackups.Load(cfg.Dir)
+		return read.(func(context.Context, snapshot.Store) (storeloss.Backup, error))(ctx, cfg.Store)
 	}
 	roomd.NewBackups = func(cfg roomd.BackupConfig) (roomd.Backups, error) {
 		start, _ := startingBackups.LoadAndDelete(cfg.Dir)
@@ -74,16 +74,26 @@ func init() {
 // backupFlags returns the flags of a host that is about to start.
 func (s *simulation) backupFlags(p *process) []string {
 	for _, each := range s.workloads {
-		if w, ok := each.(*clusterBackups); ok && s.store.backend == nil {
-			// A killed process shuts down unseen, so it must not share its directory with its successor.
-			dir, err := os.MkdirTemp(s.dir, "backup-")
-			mustWork(err)
-			startingBackups.Store(dir, func(cfg roomd.BackupConfig) roomd.Backups { return w.newAgent(p, cfg) })
-			bucketsOfHosts.Store(dir, remote.Repository{Bucket: hostBucket{w, p}, Key: w.backupKey()})
-			return []string{"--backup-to", filepath.Join(s.dir, "bucket"), "--backup-dir", dir, "--backup-every", backupInterval.String()}
+		if w, ok := each.(interface{ backupFlags(*process) []string }); ok {
+			return w.backupFlags(p)
 		}
 	}
 	return nil
+}
+
+func (w *clusterBackups) backupFlags(p *process) []string {
+	if w.s.store.backend != nil {
+		return nil
+	}
+	// A killed process shuts down unseen, so it must not share its directory with its successor.
+	dir, err := os.MkdirTemp(w.s.dir, "backup-")
+	mustWork(err)
+	startingBackups.Store(dir, func(cfg roomd.BackupConfig) roomd.Backups { return w.newAgent(p, cfg) })
+	bucket := remote.Repository{Bucket: hostBucket{w, p}, Key: w.backupKey()}
+	newestBackups.Store(dir, func(ctx context.Context, store snapshot.Store) (storeloss.Backup, error) {
+		return offsite.NewestOfCluster(ctx, bucket, store)
+	})
+	return []string{"--backup-to", filepath.Join(w.s.dir, "bucket"), "--backup-dir", dir, "--backup-every", backupInterval.String()}
 }
 
 func (w *clusterBackups) backupKey() remote.Key {

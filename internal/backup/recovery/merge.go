@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -28,7 +29,7 @@ func (p *Plan) mergeInto(ctx context.Context, store merge.Store, name string, lo
 		if err := p.keepLasting(ctx, dir, local, later); err != nil {
 			return err
 		}
-		return sqlitestore.Export(ctx, dir, func(rooms storedump.Source) error {
+		return p.export(ctx, dir, func(rooms storedump.Source) error {
 			b := merge.Backup{Source: rooms, Time: made, Stamp: stamp}
 			r, err := merge.Run(ctx, store, b, func(done merge.Result) { p.req.progress(done.Restored + done.Kept) })
 			if !r.Settled { // they are about rooms that have come back
@@ -51,6 +52,20 @@ func (p *Plan) mergeInto(ctx context.Context, store merge.Store, name string, lo
 	p.unchanged = !all.Settled
 	p.notes = slices.Insert(p.notes, 0, p.describeMerge(all, name)...)
 	return all, nil
+}
+
+// export reads an unpacked store. A room that was damaged before it was backed up must not keep the others from coming back.
+func (p *Plan) export(ctx context.Context, dir string, use func(storedump.Source) error) error {
+	err := sqlitestore.Export(ctx, dir, use)
+	damage, isDamaged := errors.AsType[*sqlitestore.DamageError](err)
+	if !isDamaged {
+		return err
+	}
+	p.notes.Addf("The backup has only what is readable of a damaged store: %v", damage)
+	if _, _, err := sqlitestore.Repair(ctx, dir); err != nil {
+		return err
+	}
+	return sqlitestore.Export(ctx, dir, use)
 }
 
 // mergeGivenUp merges the last backup from before a loss that an operator has accepted. The later ones lack the same as the store.

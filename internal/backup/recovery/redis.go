@@ -19,7 +19,6 @@ import (
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/snapshot/redisstore"
-	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 )
 
 // Redis is a server's Redis.
@@ -133,7 +132,7 @@ func (p *Plan) replaceRedis(ctx context.Context, store *redisstore.Store, stored
 	if err := p.prepareReplacement(ctx, stored, later); err != nil {
 		return err
 	}
-	return sqlitestore.Export(ctx, p.staging.Path(datadir.Store), func(rooms storedump.Source) error {
+	return p.export(ctx, p.staging.Path(datadir.Store), func(rooms storedump.Source) error {
 		copied, err := store.Import(ctx, rooms, true, func(done storedump.Progress) { p.req.progress(done.Rooms) })
 		if err == nil {
 			p.notes = slices.Insert(p.notes, 0, fmt.Sprintf("The Redis at %s now has the backup's %s, and no other.",

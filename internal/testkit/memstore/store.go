@@ -144,6 +144,16 @@ func (s *Store) Edit(id wire.RoomID, edit func(*Room)) {
 	s.data.rooms[id] = &r
 }
 
+// DropShard loses some rooms and the mark, like a node of a Redis Cluster that restarts empty.
+func (s *Store) DropShard(rooms ...wire.RoomID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, room := range rooms {
+		delete(s.data.rooms, room)
+	}
+	s.mark = rand.Text()
+}
+
 // DropRooms loses all rooms and nothing else, like a node of a Redis Cluster that held only rooms.
 func (s *Store) DropRooms() {
 	s.mu.Lock()

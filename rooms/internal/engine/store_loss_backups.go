@@ -85,6 +85,14 @@ func (c *backupCheck) change(f func()) {
 	}
 }
 
+// CheckCompared returns an error while rooms wait for the comparison of the store with its newest backup.
+func (s *StoreHealth) CheckCompared() error {
+	if !isDone(s.loss.backups.decision()) {
+		return errors.New("the store has not been compared with its newest backup yet")
+	}
+	return nil
+}
+
 // doubt returns an error while an empty store may or may not have backups. No room starts then.
 func (c *backupCheck) doubt() error {
 	c.mu.Lock()
