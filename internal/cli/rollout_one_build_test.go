@@ -144,7 +144,7 @@ func TestASecondRolloutIsRefused(t *testing.T) {
 	withInstalled(t, func(c *modelCluster) {
 		d := c.inCanary()
 		c.wantProblem("")
-		for _, args := range []string{"", "--undo", "--dry-run", "host-2"} {
+		for _, args := range []string{"", "--undo", "--dry-run", "--confirm", "host-2"} {
 			if took := c.rollout(args, 1, "v2 v1 v1 g1", "another rollout is running (started on one)"); took > 2*turn.RenewEvery {
 				t.Errorf("the refusal took %s", took)
 			}
@@ -197,6 +197,7 @@ func TestAnInterruptedCanaryIsTriedAgain(t *testing.T) {
 		d.interrupt()
 		<-d.done
 		c.wantProblem("rollout_interrupted: ") // although all hosts have one build
+		c.rollout("--confirm", 1, "v2 g1", "finish it first")
 		c.withProblem(health.HandlersFail, func(n *modelNode, _ time.Duration) bool { return n.build == "v2" })
 		c.rollout("", 1, "v1 g1", "host-1 is the canary", "rolled back: host-1")
 		c.wantProblem("")

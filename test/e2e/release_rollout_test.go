@@ -21,7 +21,11 @@ func (r release) rollOutWith(t *testing.T, limpet string) {
 	roomd, gatewayd := filepath.Join(dir, "roomd"), filepath.Join(dir, "gatewayd")
 	install(t, r.roomd, roomd)
 	install(t, r.gatewayd, gatewayd)
-	cl := startClusterOf(t, cluster.Config{Dir: dir, Roomd: roomd, Gatewayd: gatewayd, Hosts: 2, Gateways: 1})
+	cl, err := cluster.Start(ctx, cluster.Config{Dir: dir, Roomd: roomd, Gatewayd: gatewayd, Hosts: 2, Gateways: 1, Log: t.Output()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { cl.Stop() })
 	players := crowdOn(ctx, t, cl, "ledger", 8, 1, 2)
 	install(t, program(t, "test/programs/roomd"), roomd)
 	install(t, program(t, "cmd/gatewayd"), gatewayd)

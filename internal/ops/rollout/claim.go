@@ -25,10 +25,18 @@ type claim struct {
 	client *admin.Client
 	lose   context.CancelCauseFunc // is called with a lostClaimError
 
-	mu    sync.Mutex       // held during requests, so that the nodes get them in order
-	ours  api.RolloutClaim // guarded by mu, like taken
+	// busy is held during requests, so that the nodes get them in order. A sync.Mutex would stop the simulation's clock.
+	busy  chan struct{}
+	ours  api.RolloutClaim // guarded by busy, like taken
 	taken time.Time        // when the term was asked for
 }
+
+func newClaim(client *admin.Client, id, by string, lose context.CancelCauseFunc) *claim {
+	return &claim{client: client, lose: lose, busy: make(chan struct{}, 1), ours: api.RolloutClaim{ID: id, By: by}}
+}
+
+func (c *claim) lock()   { c.busy <- struct{}{} }
+func (c *claim) unlock() { <-c.busy }
 
 // lostClaimError means that another rollout has taken over, so this one must not even roll back.
 type lostClaimError struct{ by string }
@@ -39,8 +47,8 @@ func (e *lostClaimError) Error() string {
 
 // place sends the claim. It returns another claim if that has won.
 func (c *claim) place(ctx context.Context) (other *api.RolloutClaim, err error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	c.lock()
+	defer c.unlock()
 	ctx, cancel := context.WithTimeout(ctx, claimTimeout)
 	defer cancel()
 	if c.ours.Term == 0 {
@@ -85,10 +93,10 @@ func (c *claim) markUnfinished(ctx context.Context) {
 	if c == nil {
 		return
 	}
-	c.mu.Lock()
+	c.lock()
 	isNews := !c.ours.Unfinished
 	c.ours.Unfinished = true
-	c.mu.Unlock()
+	c.unlock()
 	if isNews {
 		_ = c.renew(context.WithoutCancel(ctx)) // a loss ends the rollout's context
 	}

@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/health"
+	"github.com/limpet-games/limpet/internal/ops/turn"
 )
 
 // Confirm makes the last rollout permanent: rooms are saved in the new state versions from now on.
@@ -18,6 +20,16 @@ func Confirm(ctx context.Context, c *Cluster, report Report) error {
 	hosts, _, err := r.survey(ctx, c.Nodes)
 	if err != nil {
 		return err
+	}
+	var claims []api.RolloutClaim
+	for _, n := range slices.Concat(r.cluster.Hosts, r.cluster.Gateways) {
+		claims = append(claims, n.Rollout)
+	}
+	switch last := turn.Latest(claims); { // its build may yet have to go back
+	case turn.IsLive(last):
+		return turn.Busy(last.By)
+	case turn.IsInterrupted(last):
+		return errors.New("a rollout was interrupted: finish it first")
 	}
 	// A confirmation is cluster-wide, so it also concerns hosts that are not named, and those of other programs.
 	concerned := func(a, b *api.NodeReport) bool { return a.Build != b.Build || health.SameJob(a, b) }

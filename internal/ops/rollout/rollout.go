@@ -109,7 +109,7 @@ func Undo(ctx context.Context, f Fleet, p Policy, report Report) error {
 func (r *run) drive(ctx context.Context, steps func(context.Context) error) error {
 	stepping, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
-	r.abort, r.claim = abort, &claim{client: r.client, lose: abort, ours: api.RolloutClaim{ID: r.id, By: r.By}}
+	r.abort, r.claim = abort, newClaim(r.client, r.id, r.By, abort)
 	if err := r.claim.take(ctx); err != nil {
 		return err
 	}
