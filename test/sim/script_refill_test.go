@@ -125,6 +125,7 @@ func (s *refillScript) restore() {
 		})
 		_, err := merge.Run(s.t.Context(), store, merge.Backup{Source: s.backup}, func(merge.Result) {})
 		if err == nil {
+			time.Sleep(2 * time.Second) // as the command does, for the hosts to notice
 			return
 		}
 		if attempt == 3 {

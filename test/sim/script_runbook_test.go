@@ -72,12 +72,20 @@ func runRunbook(t *testing.T, harm func(s *script, broken *atomic.Bool, create f
 	})
 }
 
+// acceptLoss gives up what a store has just lost.
+func (s *script) acceptLoss() {
+	s.t.Helper()
+	time.Sleep(2 * time.Second)
+	if got := s.request(http.MethodPost, "/v1/accept-loss", "{}"); !strings.Contains(got, "true") {
+		s.t.Errorf("accept-loss responds %s", got)
+	}
+}
+
 func TestScriptedRepairsOfLostRooms(t *testing.T) {
 	runRunbook(t, func(s *script, _ *atomic.Bool, create func()) {
-		backup := s.store.Snapshot()
 		create()
 		time.Sleep(20 * time.Second) // longer than hosts repeat their writes
-		s.store.Rollback(backup)
+		s.store.DropRooms()          // only the directory knows of them
 		time.Sleep(10 * time.Second)
 	}, closeRoom, createRoom)
 }
@@ -102,7 +110,8 @@ func TestScriptedRestoredRoomFiresItsAlarmAgain(t *testing.T) {
 		eventually(time.Minute, func() bool { return rung.Load() == 1 })
 		time.Sleep(15 * time.Second)
 		s.store.Rollback(backup)
-		if time.Sleep(20 * time.Second); rung.Load() != 2 {
+		s.acceptLoss()
+		if time.Sleep(time.Minute); rung.Load() != 2 {
 			t.Errorf("the alarm has fired %d times, want once before the restore and once after it", rung.Load())
 		}
 	})

@@ -111,9 +111,7 @@ func (p *Plan) restoreRedis(ctx context.Context, later laterBackups) error {
 			return err
 		}
 		err = p.continueBackups(ctx, store, later.head, sameHosts || result.Loss.Watched)
-		if result.Loss.Store != 0 {
-			retry.Sleep(ctx, hostsNotice)
-		}
+		retry.Sleep(ctx, hostsNotice)
 		return err
 	})
 }

@@ -31,7 +31,7 @@ type storeLoss struct {
 	read    chan struct{}  // closed once the record has been read, or after lossPatience
 	backups backupCheck
 
-	syncing sync.Mutex // so that an earlier read does not replace a later one
+	syncing chan struct{} // a lock, so that an earlier read does not replace a later one
 
 	mu       sync.Mutex
 	current  uint32 // ID of the store; 0 before the first heartbeat
@@ -40,7 +40,8 @@ type storeLoss struct {
 }
 
 func newStoreLoss(cfg *Config) *storeLoss {
-	l := &storeLoss{cfg: cfg, store: snapshot.Unsealed(cfg.Store), wake: make(chan struct{}, 1), read: make(chan struct{})}
+	l := &storeLoss{cfg: cfg, store: snapshot.Unsealed(cfg.Store), wake: make(chan struct{}, 1), read: make(chan struct{}),
+		syncing: make(chan struct{}, 1)}
 	l.backups.init(l)
 	return l
 }
@@ -184,10 +185,14 @@ var (
 
 // sync adds this host's evidence to the store's table, and then a change unless that is nil. It adopts the result.
 func (l *storeLoss) sync(ctx context.Context, change func(*storeloss.Loss, snapshot.Beat) error) error {
-	l.syncing.Lock()
-	defer l.syncing.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
+	select {
+	case l.syncing <- struct{}{}:
+		defer func() { <-l.syncing }()
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
 	l.mu.Lock()
 	id, own := l.current, l.known.Record
 	l.mu.Unlock()
