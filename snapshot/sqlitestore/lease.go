@@ -24,7 +24,7 @@ func (s *Store) TakeLease(ctx context.Context, h snapshot.Holder, ttl time.Durat
 		}
 		err := tx.Exec("INSERT INTO lease (holder, expires, seen, spools, logs) VALUES (?1, ?2, ?3, ?3, TRUE) ON CONFLICT DO NOTHING", string(h), taken.expires, taken.seen)
 		if added = tx.Changes(); err == nil && ttl <= storedump.MaxProcessLease {
-			isFirst, err = markInUse(tx)
+			isFirst, err = markInUse(tx, s.path)
 		}
 		return err
 	})

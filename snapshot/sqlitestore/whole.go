@@ -12,6 +12,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/storedump"
 	"github.com/limpet-games/limpet/internal/storeloss"
+	"github.com/limpet-games/limpet/internal/sys/atomicfile"
 )
 
 // A database that hosts use is not the whole store: its latest commits are in the write-ahead log. So the database itself says
@@ -33,8 +34,16 @@ func isInUse(c *conn) (bool, error) {
 }
 
 // markInUse reports whether the mark is new. Call checkpoint after the commit then.
-func markInUse(tx *conn) (isNew bool, err error) {
+// It first gives the database a file beside it that no power cut takes away.
+func markInUse(tx *conn, database string) (isNew bool, err error) {
 	if marked, err := isInUse(tx); marked || err != nil {
+		return false, err
+	}
+	f, err := os.OpenFile(database+syncedSuffix, os.O_WRONLY|os.O_CREATE, 0o644)
+	if err == nil {
+		err = errors.Join(f.Close(), atomicfile.SyncDir(filepath.Dir(database)))
+	}
+	if err != nil {
 		return false, err
 	}
 	return true, tx.Script(fmt.Sprint("PRAGMA application_id = ", inUse))

@@ -63,7 +63,8 @@ func flipLastBit(data []byte) []byte {
 	return data
 }
 
-// A room starts from what precedes the damage, also if its host crashes during the repair. Without that, it does not start.
+// Once its loss is accepted, a room starts from what precedes the damage, also if its host crashes during the repair.
+// Without an earlier checkpoint, it does not start.
 func TestScriptedDamagedCheckpoints(t *testing.T) {
 	runScript(t, 1, func(s *script) {
 		s.serveBooks(rooms.Checkpoint(time.Minute))
@@ -72,6 +73,11 @@ func TestScriptedDamagedCheckpoints(t *testing.T) {
 		s.replace(s.hosts[0])
 		s.store.Edit("book/a", func(r *memstore.Room) { r.Data = flipLastBit(r.Data) })
 		s.store.Edit("book/b", func(r *memstore.Room) { r.Data, r.Previous = flipLastBit(r.Data), nil })
+		if res := s.call(s.r, http.MethodPost, commandPath("book/a"), "", "early"); !strings.Contains(res.body, "room_broken") {
+			s.t.Errorf("a room with a damaged checkpoint answers %s", res)
+		}
+		s.acceptLoss()
+		time.Sleep(10 * time.Second) // until the host tries the room again
 		crashed := s.at("restore.loaded", (*process).kill)
 		s.callNode(s.hosts[0], http.MethodPost, commandPath("book/a"), "", "lost")
 		crashed()

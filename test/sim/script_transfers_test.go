@@ -207,6 +207,7 @@ func TestScriptedSeatRequestAfterARollback(t *testing.T) {
 		time.Sleep(repairTime)
 		s.start(host)
 		s.awaitReady()
+		s.acceptLoss()
 		s.command(source, "count")
 		time.Sleep(2 * time.Second)
 		s.wantOneMembership(ann, target, token)

@@ -108,6 +108,11 @@ func (s *simulation) verifiedImage(b *boot) string {
 	lost, err := b.disk.Image(dir)
 	mustWork(err)
 	s.count("disk writes lost with the power", lost)
+	// The store writes this file without SQLite, and syncs only its name.
+	const note = sqlitestore.FileName + "-synced"
+	if _, err := os.Stat(filepath.Join(b.disk.Dir(), note)); err == nil {
+		mustWork(os.WriteFile(filepath.Join(dir, note), nil, 0o644))
+	}
 	mustWork(os.CopyFS(duplicate, os.DirFS(dir)))
 	s.verifyFiles("after a power loss", duplicate, b.writes, max(b.disk.Synced(walName), b.writes.lastConfirmed()))
 	mustWork(os.RemoveAll(duplicate))
