@@ -102,7 +102,7 @@ func TestTutorial(t *testing.T) {
 	r.sh(r.server, strings.NewReplacer("10.0.0.11", "127.0.0.1", ":PASSWORD@", "").Replace(r.drill("cluster")))
 	r.sh(r.server, "sudo rm -r /var/lib/limpet-mygame/store")
 	returns("the move to a cluster")
-	b.do("play")
+	last = b.do("play")
 	r.sh(r.server, `runs() { cmp "$1" "/proc/$(mygame restart "$host" --dry-run --json | sed -n 's/.*"pid": \([0-9]*\).*/\1/p')/exe"; }
 		host=$(. /etc/limpet-mygame/host.env; echo "$LIMPET_NAME")
 		printf '%s\n' LIMPET_CANARY=0 LIMPET_WATCH_FOR=100ms >>/etc/limpet-mygame/host.env

@@ -90,6 +90,8 @@ func (s *systemd) commands(unit, directive string) (all []*exec.Cmd, err error) 
 			setup += ". " + value + "; "
 		case name == "WorkingDirectory":
 			setup += "cd " + value + "; "
+		case name == "RuntimeDirectory":
+			err = errors.Join(err, os.MkdirAll("/run/"+value, 0o755))
 		case name == directive:
 			script := "exec " + value
 			if optional, ok := strings.CutPrefix(value, "-+"); ok {
