@@ -31,7 +31,7 @@ var tiers = [][]string{
 	{"internal/state/..."},
 	{"internal/sys/...", "internal/matching"},
 	{"wire", "internal/peer", "rooms", "rooms/internal/redact", "rooms/internal/route", "rooms/internal/gamedata", "internal/userroom", "internal/reason", "internal/clientversion",
-		"internal/state/schema", "web", "engines", "docs", "."},
+		"internal/state/schema", "internal/state/gotype", "web", "engines", "docs", "."},
 }
 
 // otherModules stands for every third-party package in only.
@@ -49,10 +49,11 @@ var only = map[string][]string{
 	"docs":                   {},
 	"rooms":                  {"rooms/internal/redact", "rooms/internal/route", "internal/userroom"},
 	"internal/userroom":      {},
-	"rooms/internal/route":   {"rooms/internal/gamedata", "internal/state/schema"},
-	"internal/state/schema":  {"internal/clientversion"},
+	"rooms/internal/route":   {"rooms/internal/gamedata", "internal/state/schema", "internal/state/gotype"},
+	"internal/state/schema":  {"internal/clientversion", "internal/state/gotype"},
+	"internal/state/gotype":  {},
 	"rooms/internal/redact":  {},
-	"rooms/internal/codec":   {"wire", "internal/state/mirror", "internal/state/document", "internal/state/schema", otherModules},
+	"rooms/internal/codec":   {"wire", "internal/state/mirror", "internal/state/document", "internal/state/gotype", otherModules},
 	"rooms/internal/phase":   {},
 	"rooms/internal/commit":  {},
 	"rooms/internal/claim":   {},
@@ -89,7 +90,7 @@ var only = map[string][]string{
 	"rooms/internal/courier":  {"rooms/internal/mail", "directory", "wire", "internal/cluster/link", "internal/sys/...", otherModules},
 	"rooms/internal/batch":    {"snapshot", "internal/sys/..."},
 	"rooms/internal/declared": {"rooms", "rooms/internal/compat", "rooms/internal/gamedata", "rooms/internal/route", "snapshot", "wire",
-		"internal/state/schema", "internal/sys/retry", "internal/sys/timer", otherModules},
+		"internal/state/schema", "internal/state/gotype", "internal/sys/retry", "internal/sys/timer", otherModules},
 	"rooms/internal/reseal":   {"snapshot", "wire", "internal/ops/deletion", "internal/sys/retry", otherModules},
 	"rooms/internal/rewrite":  {otherModules},
 	"rooms/internal/runqueue": {"internal/sys/..."},
@@ -128,7 +129,7 @@ var only = map[string][]string{
 	"rooms/roomtest": {
 		"rooms", "rooms/internal/actor", "rooms/internal/admit", "rooms/internal/mail", "rooms/internal/route", "rooms/internal/task", "rooms/internal/backlog",
 		"rooms/internal/transfer", "rooms/internal/stay", "rooms/internal/maker", "rooms/internal/mistake", "rooms/internal/codec", "internal/botproto", "internal/state/statesync",
-		"internal/state/document", "internal/cluster/rollcall", "internal/sys/process", "internal/sys/textfile", "internal/reason", "snapshot", "wire", "internal/peer",
+		"internal/state/document", "internal/state/gotype", "internal/cluster/rollcall", "internal/sys/process", "internal/sys/textfile", "internal/reason", "snapshot", "wire", "internal/peer",
 	},
 	"games/...":             {"rooms", "games/..."},
 	"client":                {"wire", "internal/clientversion", "internal/state/statesync", "internal/sys/version", "internal/sys/retry", otherModules},

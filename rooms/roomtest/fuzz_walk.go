@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"sync"
 
+	"github.com/limpet-games/limpet/internal/state/gotype"
 	"github.com/limpet-games/limpet/rooms"
 )
 
@@ -93,7 +94,7 @@ func walkedFields(t reflect.Type) (all []level) {
 		return known.([]level)
 	}
 	for f := range t.Fields() {
-		if !isOpaque(t) && f.Tag.Get("cbor") != "-" {
+		if !isOpaque(t) && !gotype.SavedTagOf(f).Skip {
 			all = append(all, level{field: f.Name, index: f.Index[0]})
 		}
 	}

@@ -2,12 +2,13 @@ package schema
 
 import (
 	"bytes"
-	"encoding"
 	"encoding/json"
 	"fmt"
 	"reflect"
 	"strings"
 	"time"
+
+	"github.com/limpet-games/limpet/internal/state/gotype"
 )
 
 // Values holds JSON values by name. Decoded numbers are of type json.Number, so that integers stay exact and distinct
@@ -54,7 +55,7 @@ func forClients(v reflect.Value, decoded any) any {
 	for v.Kind() == reflect.Pointer || v.Kind() == reflect.Interface {
 		v = v.Elem()
 	}
-	if !v.IsValid() || marshals(v.Type()) {
+	if !v.IsValid() || gotype.Custom(v.Type()) {
 		return decoded
 	}
 	if v.Type() == durationType {
@@ -81,9 +82,9 @@ func forClients(v reflect.Value, decoded any) any {
 			}
 			break
 		}
-		for _, f := range jsonFields(v.Type()) {
-			if x, err := v.FieldByIndexErr(f.index); err == nil { // otherwise it is behind a nil pointer, and omitted
-				convert(f.name, x)
+		for _, f := range gotype.ObjectOf(v.Type()).Fields {
+			if x, err := v.FieldByIndexErr(f.Index); err == nil { // otherwise it is behind a nil pointer, and omitted
+				convert(f.Name, x)
 			}
 		}
 	}
@@ -95,8 +96,7 @@ func keyName(key reflect.Value) string {
 	if key.Kind() == reflect.String {
 		return key.String()
 	}
-	if m, ok := key.Interface().(encoding.TextMarshaler); ok {
-		text, _ := m.MarshalText() // json.Marshal has checked it
+	if text, ok, _ := gotype.KeyText(key); ok { // json.Marshal has reported any error
 		return string(text)
 	}
 	if key.CanInt() {

@@ -2,11 +2,12 @@ package schema
 
 import (
 	"cmp"
-	"encoding"
 	"encoding/json"
 	"fmt"
 	"reflect"
 	"time"
+
+	"github.com/limpet-games/limpet/internal/state/gotype"
 )
 
 // JSONType describes the JSON encoding of type t.
@@ -18,18 +19,8 @@ var (
 	numberType   = reflect.TypeFor[json.Number]()
 )
 
-func has[T any](t reflect.Type) bool {
-	return t.Kind() != reflect.Interface && (t.Implements(reflect.TypeFor[T]()) || reflect.PointerTo(t).Implements(reflect.TypeFor[T]()))
-}
-
-func marshalsJSON(t reflect.Type) bool { return has[json.Marshaler](t) || has[json.Unmarshaler](t) }
-func marshalsText(t reflect.Type) bool {
-	return has[encoding.TextMarshaler](t) || has[encoding.TextUnmarshaler](t)
-}
-func marshals(t reflect.Type) bool { return marshalsJSON(t) || marshalsText(t) }
-
 // json describes type t, in a field with a tag. path is its location, for errors.
-func (s *Structs) json(t reflect.Type, path string, tag ShareTag) (Type, error) {
+func (s *Structs) json(t reflect.Type, path string, tag gotype.ShareTag) (Type, error) {
 	switch {
 	case t == timeType:
 		return Type{Form: Text, Parsed: true, Note: "a time, as in RFC 3339"}, nil
@@ -40,9 +31,9 @@ func (s *Structs) json(t reflect.Type, path string, tag ShareTag) (Type, error) 
 	case t.Kind() == reflect.Pointer:
 		of, err := s.json(t.Elem(), path, tag)
 		return optional(of), err
-	case marshalsJSON(t):
+	case gotype.MethodsOf(t).Has(gotype.WritesJSON | gotype.ReadsJSON):
 		return Type{Form: Unknown}, nil
-	case marshalsText(t):
+	case gotype.Custom(t):
 		return Type{Form: Text, Parsed: true}, nil
 	}
 	switch t.Kind() {
@@ -59,7 +50,7 @@ func (s *Structs) json(t reflect.Type, path string, tag ShareTag) (Type, error) 
 	case reflect.Interface:
 		return Type{Form: Unknown}, nil
 	case reflect.Slice:
-		if IsBytes(t, tag.Has("bytes")) && !marshals(t.Elem()) {
+		if IsBytes(t, tag.Has("bytes")) && !gotype.Custom(t.Elem()) {
 			return optional(Type{Form: Text, Note: "bytes, in base64"}), nil
 		}
 		of, err := s.json(t.Elem(), path, tag)
@@ -68,7 +59,7 @@ func (s *Structs) json(t reflect.Type, path string, tag ShareTag) (Type, error) 
 		of, err := s.json(t.Elem(), path, tag)
 		return Type{Form: List, Of: &of}, err
 	case reflect.Map:
-		if k := t.Key(); !marshalsText(k) && k.Kind() != reflect.String && !isInteger(k) {
+		if k := t.Key(); !gotype.MethodsOf(k).Has(gotype.WritesText|gotype.ReadsText) && k.Kind() != reflect.String && !isInteger(k) {
 			return Type{}, fmt.Errorf(`%s has keys of type %v, which JSON cannot encode: use string or integer keys, or tag it json:"-"`, path, k)
 		}
 		of, err := s.json(t.Elem(), path, tag)
@@ -93,21 +84,23 @@ func optional(of Type) Type {
 
 func (s *Structs) jsonObject(t reflect.Type, path string) ([]Field, error) {
 	list := []Field{}
-	for _, f := range jsonFields(t) {
-		of, err := s.json(f.of, path+"."+f.goName, f.share)
+	for _, f := range gotype.ObjectOf(t).Fields {
+		if f.Format {
+			return nil, fmt.Errorf("%s.%s has the option format in its json tag, which encoding/json refuses: remove it", path, f.GoName)
+		}
+		of, err := s.json(f.Type, path+"."+f.GoName, f.Share)
 		if err != nil {
 			return nil, err
 		}
-		if f.quoted {
+		if f.Quoted {
 			of = quoted(of)
 		}
-		omitted := f.omitEmpty || f.omitZero
 		scalar := of.Form == Boolean || of.Form == Number || of.Form == Text
-		omitsZero := omitted && scalar && !of.Parsed
-		if omitted && of.Form == Optional { // nil is omitted instead of encoded as null
+		omitsZero := f.Omitted && scalar && !of.Parsed
+		if f.Omitted && of.Form == Optional { // nil is omitted instead of encoded as null
 			of = *of.Of
 		}
-		list = append(list, Field{Name: f.name, Type: of, Omitted: omitted || f.lent, OmitsZero: omitsZero && !f.lent})
+		list = append(list, Field{Name: f.Name, Type: of, Omitted: f.Omitted || f.Lent, OmitsZero: omitsZero && !f.Lent})
 	}
 	return list, nil
 }

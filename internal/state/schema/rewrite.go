@@ -4,16 +4,15 @@ import (
 	"bytes"
 	"encoding/json"
 	"reflect"
-	"slices"
-	"strings"
-	"sync"
+
+	"github.com/limpet-games/limpet/internal/state/gotype"
 )
 
 // Slot is the place in Go of a part of a JSON value. Its Type is nil if there is none, or if the type encodes itself.
 type Slot struct {
 	Type  reflect.Type
-	Value reflect.Value // invalid if only the type is known
-	Tag   ShareTag      // of the field that holds it
+	Value reflect.Value   // invalid if only the type is known
+	Tag   gotype.ShareTag // of the field that holds it
 }
 
 // Rewrite returns valid JSON with some of its numbers and strings replaced. root is the Go value or type that data stands for.
@@ -82,7 +81,7 @@ const maxPointers = 16
 func (s Slot) target() Slot {
 	for range maxPointers {
 		switch {
-		case s.Type == nil || marshals(s.Type):
+		case s.Type == nil || s.Type.Kind() != reflect.Pointer && gotype.Custom(s.Type):
 			return Slot{}
 		case s.Type.Kind() == reflect.Pointer:
 			s.Type, s.Value = s.Type.Elem(), reflect.Indirect(s.Value)
@@ -109,10 +108,18 @@ func (s Slot) index(i int) Slot {
 
 // members returns a function that finds the slots of a JSON object by their keys.
 func (s Slot) members() func(key string) Slot {
-	switch s.Type.Kind() {
-	case reflect.Struct:
-		return s.field
-	case reflect.Map:
+	switch {
+	case s.Type == nil:
+	case s.Type.Kind() == reflect.Struct:
+		object := gotype.ObjectOf(s.Type)
+		rest := s.field(object.Rest).target().members()
+		return func(key string) Slot {
+			if f := object.Find(key); f != nil {
+				return s.field(f)
+			}
+			return rest(key)
+		}
+	case s.Type.Kind() == reflect.Map:
 		values := map[string]reflect.Value{}
 		if s.Value.IsValid() {
 			for key, v := range s.Value.Seq2() {
@@ -124,25 +131,14 @@ func (s Slot) members() func(key string) Slot {
 	return func(string) Slot { return Slot{} }
 }
 
-// knownFields caches the result of jsonFields. Its size is limited by the program's types.
-var knownFields sync.Map
-
-func (s Slot) field(key string) Slot {
-	known, ok := knownFields.Load(s.Type)
-	if !ok {
-		known, _ = knownFields.LoadOrStore(s.Type, jsonFields(s.Type))
-	}
-	fields := known.([]jsonField)
-	i := slices.IndexFunc(fields, func(f jsonField) bool { return f.name == key })
-	if i < 0 { // decoding ignores case
-		i = slices.IndexFunc(fields, func(f jsonField) bool { return strings.EqualFold(f.name, key) })
-	}
-	if i < 0 || fields[i].quoted {
+// field returns the slot of a field of a struct. f may be nil.
+func (s Slot) field(f *gotype.Field) Slot {
+	if f == nil || f.Quoted {
 		return Slot{}
 	}
-	field := Slot{Type: fields[i].of, Tag: fields[i].share}
+	field := Slot{Type: f.Type, Tag: f.Share}
 	if s.Value.IsValid() {
-		field.Value, _ = s.Value.FieldByIndexErr(fields[i].index) // JSON omits what is behind a nil pointer
+		field.Value, _ = s.Value.FieldByIndexErr(f.Index) // JSON omits what is behind a nil pointer
 	}
 	return field
 }

@@ -1,7 +1,6 @@
 package statesync
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
@@ -9,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/limpet-games/limpet/internal/state/gotype"
 	"github.com/limpet-games/limpet/internal/state/schema"
 )
 
@@ -65,7 +65,7 @@ type sharedField struct {
 }
 
 func (f *sharedField) tagged(word string) bool {
-	return slices.Contains(strings.Split(f.Tag.Get("share"), ","), word)
+	return gotype.ShareTagOf(f.StructField).Has(word)
 }
 
 // walkShared visits the shared fields of a view type. A struct that is used in
@@ -179,9 +179,9 @@ func (f *sharedField) declaresSharing() bool {
 	return f.Tag.Get("share") != "" || name != "" && name != "MemberID" || isProtobufInternal
 }
 
-// hasOwnJSON reports whether t is a struct with a MarshalJSON method that may leave out some of its fields.
+// hasOwnJSON reports whether t is a struct whose own code writes its JSON, and may leave out some of its fields.
 func hasOwnJSON(t reflect.Type) bool {
-	if t.Kind() != reflect.Struct || !hasExported(t) || !reflect.PointerTo(t).Implements(reflect.TypeFor[json.Marshaler]()) {
+	if t.Kind() != reflect.Struct || !hasExported(t) || !gotype.MethodsOf(t).Has(gotype.WritesJSON) {
 		return false
 	}
 	f, _ := t.FieldByName("Time")

@@ -5,19 +5,15 @@ import (
 	"reflect"
 	"strings"
 	"unicode"
+
+	"github.com/limpet-games/limpet/internal/state/gotype"
 )
 
 // sharedName returns the name by which clients know a field. With the option "renamed" in its json tag, that follows from
 // the JSON name, so that one tag keeps the field's old name in the store, in JSON and here. "renamed=Old" gives the old Go
 // name of a field whose JSON name is another.
 func sharedName(g reflect.StructField) string {
-	name, options, _ := strings.Cut(g.Tag.Get("json"), ",")
-	for option := range strings.SplitSeq(options, ",") {
-		if word, old, _ := strings.Cut(option, "="); word == "renamed" {
-			return nameInClients(cmp.Or(old, name, g.Name))
-		}
-	}
-	return nameInClients(g.Name)
+	return nameInClients(cmp.Or(gotype.JSONTagOf(g).Former, g.Name))
 }
 
 // nameInClients converts a Go field name to its JavaScript name: PlayerID

@@ -2,10 +2,9 @@ package statesync
 
 import (
 	"reflect"
-	"slices"
-	"strings"
 	"unsafe"
 
+	"github.com/limpet-games/limpet/internal/state/gotype"
 	"github.com/limpet-games/limpet/internal/state/mirror"
 )
 
@@ -76,14 +75,14 @@ func (f *form) planTracking() {
 		return
 	}
 	s := mirror.NewShape(f.goType, mirror.Rules{Field: func(g reflect.StructField) mirror.Rule {
-		tag := g.Tag.Get("share")
+		tag := gotype.ShareTagOf(g)
 		hidden := tag == "-" || !g.IsExported() && !g.Anonymous
 		switch {
 		case hidden && f.located && f.marked: // At may read it, and is called only for the rows that the mirror reports
 			return mirror.Opaque
 		case hidden:
 			return mirror.Skip
-		case slices.Contains(strings.Split(tag, ","), "marked"): // an audit must reach it
+		case tag.Has("marked"): // an audit must reach it
 			return mirror.Opaque
 		}
 		return mirror.Follow

@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/limpet-games/limpet/internal/state/schema"
+	"github.com/limpet-games/limpet/internal/state/gotype"
 )
 
 // Stored slices and maps replace those that the game's New has made. A field that a stored row lacks still gets its value
@@ -30,7 +30,7 @@ func (d *decoder) rowModels(models reflect.Value, row *node) func(i int) reflect
 	k := -1
 	if row.class == record && !row.array {
 		k = slices.IndexFunc(row.fields, func(f field) bool {
-			return f.node.t.Comparable() && schema.ShareTag(row.t.FieldByIndex(f.index).Tag.Get("share")).Has("key")
+			return f.node.t.Comparable() && gotype.ShareTagOf(row.t.FieldByIndex(f.index)).Has("key")
 		})
 	}
 	if k < 0 {

@@ -3,7 +3,8 @@ package codec
 import (
 	"cmp"
 	"reflect"
-	"strings"
+
+	"github.com/limpet-games/limpet/internal/state/gotype"
 )
 
 // maxOrderDepth limits FieldOrder, because types may be recursive.
@@ -22,12 +23,12 @@ func fieldOrder(t reflect.Type, prefix string, depth int) []string {
 	}
 	var seen, hidden []string
 	for _, f := range reflect.VisibleFields(t) {
-		name, _, _ := strings.Cut(tagOf(f), ",")
-		if !f.IsExported() || name == "-" {
+		tag := gotype.SavedTagOf(f)
+		if !f.IsExported() || tag.Skip {
 			continue
 		}
-		path, list := prefix+cmp.Or(name, f.Name), &seen
-		if f.Tag.Get("share") == "-" {
+		path, list := prefix+cmp.Or(tag.Name, f.Name), &seen
+		if gotype.ShareTagOf(f) == "-" {
 			list = &hidden
 		}
 		*list = append(append(*list, path), fieldOrder(f.Type, path+".", depth-1)...)

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/limpet-games/limpet/internal/state/gotype"
 )
 
 // layout describes the encoding of a struct: a map of its fields by name or
@@ -43,10 +45,7 @@ type field struct {
 func layoutOf(t reflect.Type, made map[reflect.Type]*node) layout {
 	l := layout{byName: map[string]int{}, byNumber: map[int64]int{}}
 	if f, ok := t.FieldByName("_"); ok {
-		_, options, _ := strings.Cut(f.Tag.Get("cbor"), ",")
-		for o := range strings.SplitSeq(options, ",") {
-			l.array = l.array || o == "toarray" || o == "toindefarray"
-		}
+		l.array = gotype.SavedTagOf(f).Array
 	}
 	all := l.gather(t)
 	for i := range all {
@@ -172,25 +171,14 @@ func fieldOf(s reflect.StructField, index []int) (f field, inner reflect.Type, o
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
-	tag := tagOf(s)
-	if tag == "-" || !s.IsExported() && !(s.Anonymous && t.Kind() == reflect.Struct) {
+	tag := gotype.SavedTagOf(s)
+	if tag.Skip || !s.IsExported() && !(s.Anonymous && t.Kind() == reflect.Struct) {
 		return f, nil, false
 	}
-	name, options, _ := strings.Cut(tag, ",")
-	if s.Anonymous && t.Kind() == reflect.Struct && t != timeType && name == "" {
+	if s.Anonymous && t.Kind() == reflect.Struct && t != timeType && tag.Name == "" {
 		return field{name: s.Name, index: index}, t, true
 	}
-	f = field{name: cmp.Or(name, s.Name), tagged: tag != "", index: index}
-	for o := range strings.SplitSeq(options, ",") {
-		f.omit = f.omit || o == "omitempty" || o == "omitzero"
-		f.numbered = f.numbered || o == "keyasint"
-	}
-	return f, nil, true
-}
-
-// tagOf returns a field's cbor tag, or its json tag if it has none.
-func tagOf(f reflect.StructField) string {
-	return cmp.Or(f.Tag.Get("cbor"), f.Tag.Get("json"))
+	return field{name: cmp.Or(tag.Name, s.Name), tagged: tag.Given, omit: tag.Omit, numbered: tag.Numbered, index: index}, nil, true
 }
 
 // valueAt returns a field of v, or false if it is behind a nil pointer.

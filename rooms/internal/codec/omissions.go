@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/limpet-games/limpet/internal/state/gotype"
 )
 
 // An Omission is a field that would not be saved, and is not tagged "-".
@@ -71,7 +73,7 @@ func (l *layout) omit(t reflect.Type, index []int, why string) {
 
 // MayBeLost reports whether a field of the struct owner is tagged "-", or holds none of a game's data.
 func MayBeLost(owner reflect.Type, f reflect.StructField) bool {
-	return tagOf(f) == "-" || f.Name == "_" || f.Type.Size() == 0 || isLock(owner) || isLock(f.Type) || isProtobufInternal(owner, f)
+	return gotype.SavedTagOf(f).Skip || f.Name == "_" || f.Type.Size() == 0 || isLock(owner) || isLock(f.Type) || isProtobufInternal(owner, f)
 }
 
 // isPlaceholder reports whether a field of Limpet's is meant to be hidden by a game's own, which then receives its value.
@@ -97,14 +99,14 @@ func besideMarshaler(t reflect.Type) (omitted []Omission) {
 	}
 	fields := slices.Collect(t.Fields())
 	at := slices.IndexFunc(fields, func(f reflect.StructField) bool {
-		writes, _ := codesItself(indirect(f.Type))
+		writes, _ := codesItself(gotype.Indirect(f.Type))
 		return f.Anonymous && writes
 	})
 	if at < 0 {
 		return nil
 	}
 	from := fields[at]
-	for _, o := range besideMarshaler(indirect(from.Type)) {
+	for _, o := range besideMarshaler(gotype.Indirect(from.Type)) {
 		omitted = append(omitted, Omission{"." + from.Name + o.Path, o.Why})
 	}
 	for _, f := range slices.Delete(fields, at, at+1) {
@@ -130,11 +132,4 @@ func declaresMarshaler(t reflect.Type) bool {
 	// With other arguments than constants, the linker would keep every exported method in the program.
 	return cmp.Or(isGeneric, isDeclared(t.MethodByName("MarshalBinary")), isDeclared(p.MethodByName("MarshalBinary")),
 		isDeclared(t.MethodByName("MarshalCBOR")), isDeclared(p.MethodByName("MarshalCBOR")))
-}
-
-func indirect(t reflect.Type) reflect.Type {
-	if t.Kind() == reflect.Pointer {
-		return t.Elem()
-	}
-	return t
 }

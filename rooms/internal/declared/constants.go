@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/state/gotype"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/snapshot"
 )
@@ -209,7 +210,7 @@ func (s search) walk(v reflect.Value) {
 		}
 	case reflect.Struct:
 		for f, x := range v.Fields() {
-			if isSaved := (f.IsExported() || f.Anonymous) && f.Tag.Get("cbor") != "-"; isSaved {
+			if isSaved := (f.IsExported() || f.Anonymous) && !gotype.SavedTagOf(f).Skip; isSaved {
 				s.walk(x)
 			}
 		}

@@ -4,9 +4,12 @@ import (
 	"bytes"
 	"encoding/json"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
+
+	"github.com/limpet-games/limpet/internal/state/gotype"
 )
 
 // Most inputs are a few numbers and short strings, as JSON.stringify writes
@@ -20,21 +23,20 @@ var flatNames sync.Map
 // namesOf returns the JSON name of each field of t, or nil unless t is a struct
 // whose fields encoding/json treats in the plainest way.
 func namesOf(t reflect.Type) (names [][]byte) {
-	if t.Kind() != reflect.Struct || encodesItself(t) {
+	if t.Kind() != reflect.Struct || gotype.Custom(t) {
 		return nil
 	}
-	for f := range t.Fields() {
-		name, options, _ := strings.Cut(f.Tag.Get("json"), ",")
-		if name == "" {
-			name = f.Name
-		}
-		if !f.IsExported() || f.Anonymous || encodesItself(f.Type) || f.Type == reflect.TypeFor[json.Number]() ||
-			options != "" && options != "omitempty" && options != "omitzero" && options != "renamed" ||
-			strings.Trim(strings.ToUpper(name), "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_") != "" ||
-			fieldNamed(names, []byte(name)) >= 0 {
+	fields := gotype.ObjectOf(t).Fields
+	if len(fields) != t.NumField() {
+		return nil
+	}
+	for i, f := range fields {
+		if !slices.Equal(f.Index, []int{i}) || gotype.Custom(f.Type) || f.Type == reflect.TypeFor[json.Number]() || f.Quoted || f.ExactCase || f.Format ||
+			strings.Trim(strings.ToUpper(f.Name), "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_") != "" ||
+			fieldNamed(names, []byte(f.Name)) >= 0 {
 			return nil
 		}
-		names = append(names, []byte(name))
+		names = append(names, []byte(f.Name))
 	}
 	return names
 }

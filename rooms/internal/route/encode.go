@@ -2,11 +2,15 @@ package route
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
+
+	"github.com/limpet-games/limpet/internal/state/gotype"
 )
 
 // TypeField is the JSON field that holds the name of a value's type.
@@ -40,7 +44,11 @@ func Encode(v any) ([]byte, error) {
 	if len(fields) > 1 {
 		b = append(b, ',')
 	}
-	return append(b, fields...), nil
+	b = append(b, fields...)
+	if gotype.ObjectOf(t).Rest != nil && Name(b) != t.Name() {
+		return nil, fmt.Errorf("encode %v: its embedded map has the key %q, which is reserved for the type's name: delete it", t, TypeField)
+	}
+	return b, nil
 }
 
 // EncodeTold is Encode for a message to players, which must not show them what is hidden.
@@ -82,7 +90,7 @@ func checkType(t reflect.Type) error {
 	if t.Kind() != reflect.Struct || t.Name() == "" || strings.Contains(t.Name(), "[") {
 		return fmt.Errorf("%v: want a named struct type without type parameters", t)
 	}
-	if field := typeFieldOf(t, map[reflect.Type]bool{}); field != "" {
+	if field := typeFieldOf(t); field != "" {
 		return fmt.Errorf("%v.%s: the JSON field %q is reserved for the type's name: rename it", t, field, TypeField)
 	}
 	if err := checkFields(t, false, map[reflect.Type]bool{}); err != nil {
@@ -92,27 +100,17 @@ func checkType(t reflect.Type) error {
 	return nil
 }
 
-// typeFieldOf returns the field of struct t into which JSON would decode
-// TypeField, or "".
-func typeFieldOf(t reflect.Type, seen map[reflect.Type]bool) string {
-	seen[t] = true
-	for f := range t.Fields() {
-		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-		of := f.Type
-		if of.Kind() == reflect.Pointer {
-			of = of.Elem()
-		}
-		switch {
-		case f.Anonymous && name == "" && of.Kind() == reflect.Struct:
-			if seen[of] {
-				continue
-			}
-			if field := typeFieldOf(of, seen); field != "" {
-				return field
-			}
-		case f.IsExported() && (strings.EqualFold(name, TypeField) || name == "" && strings.EqualFold(f.Name, TypeField)):
-			return f.Name
-		}
+// typeFieldOf returns the field of struct t that is in the way of TypeField, or "".
+func typeFieldOf(t reflect.Type) string {
+	object := gotype.ObjectOf(t)
+	if i := slices.IndexFunc(object.Fields, func(f gotype.Field) bool { return strings.EqualFold(f.Name, TypeField) }); i >= 0 {
+		return object.Fields[i].GoName
+	}
+	if object.Rest == nil {
+		return ""
+	}
+	if rest := reflect.New(object.Rest.Type); json.Unmarshal([]byte(typePrefix+`T"}`), rest.Interface()) != nil {
+		return object.Rest.GoName
 	}
 	return ""
 }

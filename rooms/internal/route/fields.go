@@ -1,18 +1,18 @@
 package route
 
 import (
-	"encoding"
-	"encoding/json"
+	"cmp"
 	"fmt"
 	"reflect"
-	"slices"
+
+	"github.com/limpet-games/limpet/internal/state/gotype"
 )
 
 // checkFields returns an error if JSON would silently drop a field of t, at any
 // depth. If mayHide is set, that is allowed in a struct that also has exported
 // fields.
 func checkFields(t reflect.Type, mayHide bool, seen map[reflect.Type]bool) error {
-	if seen[t] || encodesItself(t) {
+	if seen[t] || gotype.Custom(t) {
 		return nil
 	}
 	seen[t] = true
@@ -23,36 +23,28 @@ func checkFields(t reflect.Type, mayHide bool, seen map[reflect.Type]bool) error
 	default:
 		return nil
 	}
+	return checkStruct(t, mayHide, seen)
+}
+
+func checkStruct(t reflect.Type, mayHide bool, seen map[reflect.Type]bool) (err error) {
 	dropped, exports := "", false
 	for f := range t.Fields() {
-		switch {
-		case f.Tag.Get("json") == "-", f.Name == "_", f.Type.Size() == 0:
-		case f.IsExported(), embedsStruct(f):
-			exports = true
-			if err := checkFields(f.Type, mayHide, seen); err != nil {
-				return err
-			}
-		case dropped == "":
-			dropped = f.Name
+		switch role, of := gotype.RoleOf(f), gotype.Indirect(f.Type); {
+		case role == gotype.Skipped, f.Name == "_", f.Type.Size() == 0:
+		case role == gotype.Unexported:
+			dropped = cmp.Or(dropped, f.Name)
+		case role == gotype.Embedded && !seen[of]: // its methods are not called
+			seen[of] = true
+			exports, err = true, checkStruct(of, mayHide, seen)
+		default:
+			exports, err = true, checkFields(f.Type, mayHide, seen)
+		}
+		if err != nil {
+			return err
 		}
 	}
 	if dropped == "" || mayHide && exports {
 		return nil
 	}
 	return fmt.Errorf("field %v.%s is unexported, so its data would be lost: export it, or tag it `json:\"-\"`", t, dropped)
-}
-
-func embedsStruct(f reflect.StructField) bool {
-	t := f.Type
-	if t.Kind() == reflect.Pointer {
-		t = t.Elem()
-	}
-	return f.Anonymous && t.Kind() == reflect.Struct
-}
-
-func encodesItself(t reflect.Type) bool {
-	return slices.ContainsFunc([]reflect.Type{
-		reflect.TypeFor[json.Marshaler](), reflect.TypeFor[json.Unmarshaler](),
-		reflect.TypeFor[encoding.TextMarshaler](), reflect.TypeFor[encoding.TextUnmarshaler](),
-	}, reflect.PointerTo(t).Implements)
 }

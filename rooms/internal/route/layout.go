@@ -1,13 +1,14 @@
 package route
 
 import (
-	"cmp"
 	"encoding/json"
 	"maps"
 	"reflect"
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/limpet-games/limpet/internal/state/gotype"
 )
 
 // Layout describes which JSON a Go type reads, in a form that another program
@@ -42,7 +43,8 @@ type node struct {
 	Fields map[string]int `json:"fields,omitempty"` // by name in lower case
 	Custom bool           `json:"custom,omitempty"` // the type decodes itself, so it may read other values too
 
-	always []string // the fields that every encoded value has; not stored
+	Exact map[string]string `json:"exact,omitempty"` // the names of those Fields whose case counts
+	Rest  int               `json:"rest,omitempty"`  // unless 0, a map for the members that have no field
 }
 
 // Anything is the layout of a reader that ignores nothing. It must not be modified.
@@ -72,10 +74,10 @@ func (l *Layout) add(t reflect.Type, known map[reflect.Type]int) int {
 	}
 	i := len(*l)
 	known[t], *l = i, append(*l, node{})
-	n := node{Form: anyForm, Custom: encodesItself(t)}
+	n := node{Form: anyForm, Custom: gotype.Custom(t)}
 	switch k := t.Kind(); {
 	case k == reflect.Struct: // one that decodes itself usually still uses its fields
-		n.Form, n.Fields, n.always = structForm, l.addFields(t, known), alwaysWritten(t)
+		l.addFields(&n, t, known)
 	case n.Custom, t == reflect.TypeFor[json.Number]():
 	case k == reflect.Bool:
 		n.Form = boolForm
@@ -102,57 +104,40 @@ func (l *Layout) add(t reflect.Type, known map[reflect.Type]int) int {
 	return i
 }
 
-func (l *Layout) addFields(t reflect.Type, known map[reflect.Type]int) map[string]int {
-	fields, indexes := structFields(t), map[string]int{}
+// addFields lets n describe the struct t.
+func (l *Layout) addFields(n *node, t reflect.Type, known map[reflect.Type]int) {
+	wrap := func(f form, elem int) int {
+		*l = append(*l, node{Form: f, Elem: elem})
+		return len(*l) - 1
+	}
+	fields := jsonFields(t)
+	n.Form, n.Fields, n.Exact = structForm, map[string]int{}, map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
-		i := l.add(fields[name].Type, known)
-		if isQuoted(fields[name]) {
-			*l = append(*l, node{Form: quotedForm, Elem: i})
-			i = len(*l) - 1
+		f := fields[name]
+		n.Fields[name] = l.add(f.Type, known)
+		if f.Quoted {
+			n.Fields[name] = wrap(quotedForm, n.Fields[name])
 		}
-		indexes[name] = i
-	}
-	return indexes
-}
-
-// alwaysWritten returns the names of the fields that the encoding of a struct is sure to have.
-func alwaysWritten(t reflect.Type) (names []string) {
-	embedsPointer := func(f reflect.StructField) bool { return f.Anonymous && f.Type.Kind() == reflect.Pointer }
-	if encodesItself(t) || slices.ContainsFunc(reflect.VisibleFields(t), embedsPointer) {
-		return nil
-	}
-	for name, f := range structFields(t) {
-		if !strings.Contains(f.Tag.Get("json"), ",omit") { // omitempty or omitzero
-			names = append(names, name)
+		if f.ExactCase {
+			n.Exact[name] = f.Name
 		}
 	}
-	slices.Sort(names)
-	return names
+	if rest := gotype.ObjectOf(t).Rest; rest != nil {
+		elem := reflect.TypeFor[any]()
+		if of := gotype.Indirect(rest.Type); of.Kind() == reflect.Map {
+			elem = of.Elem()
+		}
+		n.Rest = wrap(mapForm, l.add(elem, known))
+	}
 }
 
-func isQuoted(f reflect.StructField) bool {
-	t := indirect(f.Type)
-	scalar := t.Kind() <= reflect.Float64 || t.Kind() == reflect.String
-	return scalar && !encodesItself(t) && slices.Contains(strings.Split(f.Tag.Get("json"), ",")[1:], "string")
-}
-
-// structFields returns a struct's fields by their JSON names in lower case, since
-// decoding ignores case.
-func structFields(t reflect.Type) map[string]reflect.StructField {
-	fields := map[string]reflect.StructField{}
-	for structs, i := []reflect.Type{t}, 0; i < len(structs); i++ { // outer fields take precedence
-		for f := range structs[i].Fields() {
-			tag := f.Tag.Get("json")
-			name, _, _ := strings.Cut(tag, ",")
-			switch key := strings.ToLower(cmp.Or(name, f.Name)); {
-			case tag == "-":
-			case name == "" && embedsStruct(f):
-				if inner := indirect(f.Type); !slices.Contains(structs, inner) {
-					structs = append(structs, inner)
-				}
-			case (f.IsExported() || embedsStruct(f)) && fields[key].Type == nil:
-				fields[key] = f
-			}
+// jsonFields returns a struct's fields by their JSON names in lower case, since decoding ignores case.
+func jsonFields(t reflect.Type) map[string]*gotype.Field {
+	object, fields := gotype.ObjectOf(t), map[string]*gotype.Field{}
+	for i := range object.Fields {
+		f := &object.Fields[i]
+		if name := strings.ToLower(f.Name); fields[name] == nil || len(f.Index) < len(fields[name].Index) {
+			fields[name] = f
 		}
 	}
 	return fields
@@ -169,7 +154,7 @@ func (l Layout) HasCustom() bool {
 // Equal reports whether two layouts are the same.
 func (l Layout) Equal(other Layout) bool {
 	return slices.EqualFunc(l, other, func(a, b node) bool {
-		sameParts := a.Elem == b.Elem && a.Key == b.Key && maps.Equal(a.Fields, b.Fields)
+		sameParts := a.Elem == b.Elem && a.Key == b.Key && a.Rest == b.Rest && maps.Equal(a.Fields, b.Fields) && maps.Equal(a.Exact, b.Exact)
 		return sameParts && a.Form == b.Form && a.Size == b.Size && a.Custom == b.Custom
 	})
 }

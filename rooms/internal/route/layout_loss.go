@@ -2,6 +2,7 @@ package route
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
@@ -139,8 +140,12 @@ func (p place) field(key string) place {
 	case mapForm:
 		return p.layout.at(p.Elem)
 	case structForm:
-		if i, ok := p.Fields[strings.ToLower(key)]; ok {
+		lower := strings.ToLower(key)
+		if i, ok := p.Fields[lower]; ok && cmp.Or(p.Exact[lower], key) == key {
 			return p.layout.at(i)
+		}
+		if rest := p.layout.at(p.Rest); p.Rest > 0 && rest.node != nil {
+			return p.layout.at(rest.Elem)
 		}
 		return place{}
 	}

@@ -7,17 +7,19 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/limpet-games/limpet/internal/state/gotype"
 )
 
 // CheckOverlap returns an Error if data has values, but none of the fields of r's type. A type without fields ignores its data,
 // and any type may ignore what a matchmaking queue adds unasked.
 func (r Route) CheckOverlap(data []byte) error {
 	var sent map[string]any
-	if r.in.Kind() != reflect.Struct || r.in.Size() == 0 || encodesItself(r.in) || json.Unmarshal(data, &sent) != nil || !hasData(sent) {
+	if r.in.Kind() != reflect.Struct || r.in.Size() == 0 || gotype.Custom(r.in) || json.Unmarshal(data, &sent) != nil || !hasData(sent) {
 		return nil
 	}
 	names, wanted := slices.Sorted(maps.Keys(sent)), jsonFields(r.in)
-	if isBareSeat(names) || slices.ContainsFunc(names, func(name string) bool { return wanted[strings.ToLower(name)] != nil }) {
+	if isBareSeat(names) || gotype.ObjectOf(r.in).Rest != nil || slices.ContainsFunc(names, func(name string) bool { return wanted[strings.ToLower(name)] != nil }) {
 		return nil
 	}
 	return Error(fmt.Sprintf("%v has none of the fields %.*s", r.in, maxQuoted, strings.Join(names, ", ")))
@@ -35,7 +37,7 @@ func Fits(sent, want reflect.Type) bool {
 	sent, want = indirect(sent), indirect(want)
 	form := func(t reflect.Type) string {
 		switch k := t.Kind(); {
-		case k == reflect.Interface || encodesItself(t) || t == reflect.TypeFor[[]byte]():
+		case k == reflect.Interface || gotype.Custom(t) || t == reflect.TypeFor[[]byte]():
 			return ""
 		case k >= reflect.Int && k <= reflect.Float64:
 			return "a number"
@@ -46,7 +48,7 @@ func Fits(sent, want reflect.Type) bool {
 		return a == "" || b == "" || a == b
 	}
 	has := jsonFields(sent)
-	return !slices.ContainsFunc(slices.Collect(maps.Keys(jsonFields(want))), func(name string) bool { return has[name] == nil })
+	return gotype.ObjectOf(sent).Rest != nil || !slices.ContainsFunc(slices.Collect(maps.Keys(jsonFields(want))), func(name string) bool { return has[name] == nil })
 }
 
 // HasData reports whether a decoded JSON value is not the encoding of a zero value.

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/limpet-games/limpet/internal/state/gotype"
 	"github.com/limpet-games/limpet/rooms/internal/gamedata"
 )
 
@@ -42,7 +43,7 @@ func (r Route) Shape() uint32 {
 
 func hashShape(h hash.Hash, t reflect.Type, enclosing map[reflect.Type]bool) {
 	_, _ = fmt.Fprint(h, t.Kind(), "(") // never fails
-	if !enclosing[t] && !encodesItself(t) {
+	if !enclosing[t] && !gotype.Custom(t) {
 		enclosing[t] = true
 		switch t.Kind() {
 		case reflect.Array:
@@ -54,22 +55,12 @@ func hashShape(h hash.Hash, t reflect.Type, enclosing map[reflect.Type]bool) {
 			fields := jsonFields(t)
 			for _, name := range slices.Sorted(maps.Keys(fields)) {
 				_, _ = fmt.Fprint(h, name, " ")
-				hashShape(h, fields[name], enclosing)
+				hashShape(h, fields[name].Type, enclosing)
 			}
 		}
 		delete(enclosing, t)
 	}
 	_, _ = fmt.Fprint(h, ")")
-}
-
-// jsonFields returns the types of a struct's fields by their JSON names in lower
-// case, since decoding ignores case.
-func jsonFields(t reflect.Type) map[string]reflect.Type {
-	fields := map[string]reflect.Type{}
-	for name, f := range structFields(t) {
-		fields[name] = f.Type
-	}
-	return fields
 }
 
 func indirect(t reflect.Type) reflect.Type {

@@ -1,13 +1,12 @@
 package route
 
 import (
-	"encoding"
-	"encoding/json"
 	"fmt"
 	"reflect"
 	"strings"
 	"sync"
 
+	"github.com/limpet-games/limpet/internal/state/gotype"
 	"github.com/limpet-games/limpet/internal/state/schema"
 )
 
@@ -16,6 +15,8 @@ type traits struct {
 	hidden   error // it has a part that the shared state keeps from players
 	open     bool  // it has an interface, whose values have traits of their own
 	adjusted bool  // marshal may adjust it even without a wide integer
+
+	shown [][]int // of an open struct: the result of shownFields
 }
 
 // knownTraits caches the result of traitsOf. Its size is limited by the program's types.
@@ -27,6 +28,9 @@ func traitsOf(t reflect.Type) traits {
 	}
 	var x traits
 	x.add(part{of: t}, t.String(), map[part]bool{})
+	if x.open && t.Kind() == reflect.Struct {
+		x.shown = shownFields(t)
+	}
 	knownTraits.Store(t, x)
 	return x
 }
@@ -35,10 +39,11 @@ func traitsOf(t reflect.Type) traits {
 type part struct {
 	of       reflect.Type
 	revealed bool // an enclosing field is tagged share:"reveal"
+	embedded bool // JSON has its fields, whatever its methods
 }
 
 func (x *traits) add(p part, path string, seen map[part]bool) {
-	if seen[p] || marshalsItself(p.of) {
+	if seen[p] || !p.embedded && gotype.AlwaysWrites(p.of) {
 		return
 	}
 	seen[p] = true
@@ -50,18 +55,19 @@ func (x *traits) add(p part, path string, seen map[part]bool) {
 		x.open = true
 	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
 		x.adjusted = x.adjusted || t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8 && !schema.IsBytes(t, false)
-		x.add(part{t.Elem(), p.revealed}, path, seen)
+		x.add(part{t.Elem(), p.revealed, p.embedded}, path, seen)
 	case reflect.Struct:
 		for f := range t.Fields() {
-			if !isSent(f) {
+			role := gotype.RoleOf(f)
+			if !role.InJSON() {
 				continue
 			}
-			tag, at := shareTag(f), path+"."+f.Name
+			tag, at := gotype.ShareTagOf(f), path+"."+f.Name
 			if (tag == "-" || tag.Has("own") || tag.Has("near")) && !p.revealed {
 				x.hide(at, fmt.Sprintf("is tagged share:%q, but players would get all of it", tag))
 			}
 			x.adjusted = x.adjusted || tag.Has("text")
-			x.add(part{f.Type, p.revealed || tag.Has("reveal")}, at, seen)
+			x.add(part{f.Type, p.revealed || tag.Has("reveal"), role == gotype.Embedded}, at, seen)
 		}
 	}
 }
@@ -78,17 +84,16 @@ func checkShown(v reflect.Value) error {
 	if !v.IsValid() {
 		return nil
 	}
-	if traits := traitsOf(v.Type()); traits.hidden != nil || !traits.open {
+	traits := traitsOf(v.Type())
+	if traits.hidden != nil || !traits.open {
 		return traits.hidden
 	}
 	switch v.Kind() {
 	case reflect.Interface, reflect.Pointer:
 		return checkShown(v.Elem())
 	case reflect.Struct:
-		for f, field := range v.Fields() {
-			if !isSent(f) || shareTag(f).Has("reveal") {
-				continue
-			}
+		for _, f := range traits.shown {
+			field, _ := v.FieldByIndexErr(f) // JSON omits what is behind a nil pointer
 			if err := checkShown(field); err != nil {
 				return err
 			}
@@ -103,10 +108,24 @@ func checkShown(v reflect.Value) error {
 	return nil
 }
 
-func shareTag(f reflect.StructField) schema.ShareTag { return schema.ShareTag(f.Tag.Get("share")) }
-
-func isSent(f reflect.StructField) bool {
-	return f.Tag.Get("json") != "-" && (f.IsExported() || embedsStruct(f))
+// shownFields returns the indexes of the fields in a struct's JSON, except those within one that is tagged share:"reveal".
+func shownFields(t reflect.Type) (indexes [][]int) {
+	object := gotype.ObjectOf(t)
+	add := func(f *gotype.Field) {
+		for depth := range f.Index {
+			if gotype.ShareTagOf(t.FieldByIndex(f.Index[:depth+1])).Has("reveal") {
+				return
+			}
+		}
+		indexes = append(indexes, f.Index)
+	}
+	for i := range object.Fields {
+		add(&object.Fields[i])
+	}
+	if object.Rest != nil {
+		add(object.Rest)
+	}
+	return indexes
 }
 
 // sightName returns "Own" or "Near" for those types of package rooms, and otherwise "".
@@ -116,9 +135,4 @@ func sightName(t reflect.Type) string {
 		return name
 	}
 	return ""
-}
-
-func marshalsItself(t reflect.Type) bool {
-	has := t.Implements(reflect.TypeFor[json.Marshaler]()) || t.Implements(reflect.TypeFor[encoding.TextMarshaler]())
-	return has && t.Kind() != reflect.Interface
 }

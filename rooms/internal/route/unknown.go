@@ -77,13 +77,13 @@ func (p place) plainField(key []byte, typed bool) place {
 		}
 		lower = append(lower, c)
 	}
-	if i, ok := p.Fields[string(lower)]; ok {
+	if i, ok := p.Fields[string(lower)]; ok && len(p.Exact) == 0 {
 		return p.layout.at(i)
 	}
 	if typed && string(key) == TypeField {
 		return Anything.at(0)
 	}
-	return place{}
+	return p.field(string(key))
 }
 
 func skipString(b []byte) (rest []byte, ok bool) {

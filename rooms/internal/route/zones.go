@@ -4,6 +4,8 @@ import (
 	"reflect"
 	"sync"
 	"time"
+
+	"github.com/limpet-games/limpet/internal/state/gotype"
 )
 
 // Package time parses an offset that the host's zone has as that zone. What a
@@ -56,7 +58,7 @@ func fixZones(v reflect.Value) {
 		fixZones(v.Elem())
 	case v.Kind() == reflect.Struct:
 		for f, field := range v.Fields() {
-			if f.IsExported() || embedsStruct(f) && f.Type != timeType {
+			if f.IsExported() || f.Anonymous && gotype.Indirect(f.Type).Kind() == reflect.Struct && f.Type != timeType {
 				fixZones(field)
 			}
 		}
