@@ -51,7 +51,7 @@ func (g *recoveryRun) compareOnRedis(ctx context.Context) error {
 			return err
 		}
 		began := time.Now()
-		_, err := cluster.Output(ctx, ".", "taskset", "-c", "0", g.game, "restore", flags[1], flags[2], flags[3], "--redis", cluster.StoreURL(c.RedisURL()))
+		_, err := cluster.Output(ctx, ".", "taskset", "-c", "0", g.game, "restore", flags[1], flags[2], flags[3], "--rooms-only", "--redis", cluster.StoreURL(c.RedisURL()))
 		g.add("restore of a lost Redis under running hosts, s", time.Since(began).Seconds())
 		return err
 	})

@@ -38,7 +38,7 @@ func (srv *server) newBackups() (*offsite.Service, error) {
 	}
 	cfg := offsite.Config{
 		Schedule: s.backups, Dir: bs.dir, To: s.backupTo, Log: srv.log, Disk: diskSpace,
-		Settings: newSettingsSaver(s, srv.app.name, bs.dir).files,
+		Settings: s.forBackups(srv.app.name, bs.dir),
 		Build: func() (id, path string) {
 			id, path = srv.currentExecutable()
 			return id, bs.dir.Path(path)
@@ -108,7 +108,7 @@ func (srv *server) setup() (datadir.Setup, error) {
 		Redis:    s.redis, RedisCA: s.hostSetting("redis-ca"), RedisCert: s.hostSetting("redis-cert"), RedisKey: s.hostSetting("redis-key"),
 	}
 	setup.BuildID, setup.Build = srv.currentExecutable()
-	files, err := newSettingsSaver(s, srv.app.name, srv.builds.dir).files()
+	files, err := s.forBackups(srv.app.name, srv.builds.dir)()
 	for _, f := range files {
 		var data bytes.Buffer
 		err = errors.Join(err, f.Write(&data))

@@ -19,6 +19,7 @@ import (
 // restoredState is what settings know about the restore that has filled the data directory.
 type restoredState struct {
 	testCopy     bool
+	lacksGateway bool     // see offsite.Settings
 	restoredTo   string   // the original's --backup-to
 	restoredURLs []string // the flags for alerts and heartbeats that only the original's settings have set
 	muted        []string // the flags that this server ignores
@@ -38,6 +39,15 @@ func (s *settings) isolate(warn io.Writer) {
 			_, _ = fmt.Fprintf(warn, "The restored --%s is off, because --backup-to is not the original's. Set it if this server replaces that.\n", flag)
 		}
 	}
+}
+
+// checkGateway keeps a restored cluster from starting with a default gateway, which its players could not reach or log in to.
+func (s *settings) checkGateway() error {
+	if joinsAsHost := s.given("join") != "" && !s.flags.FromEnv("join"); !s.lacksGateway || s.hasGateway() || joinsAsHost {
+		return nil
+	}
+	return errors.New("the restored backup lacks the settings of the cluster's gateways: give --domain, --tls-cert or --listen, and " +
+		"the others that they had, such as --auth-keys and --origins")
 }
 
 // variables returns this process's environment and the flags, without those that a copy must not use.

@@ -137,6 +137,9 @@ func (v service) install(ctx context.Context, s *settings, m *membership, r relo
 		return err
 	}
 	say := lines(func(text string) { _, _ = fmt.Fprintln(out, text) })
+	if err := mv.passBackups(v); err != nil {
+		say.printf("warning: the hosts first watch the bucket, so backups pause for two minutes: %v", err)
+	}
 	if err := v.replaceUnits(ctx, s, secret, say); err != nil && isNewMachine && secret != nil { // the store refuses a wrong secret
 		return errors.Join(err, v.leave(ctx), errors.New("the units are removed again: check that the secret is the cluster's"))
 	} else if err != nil {

@@ -13,6 +13,7 @@ import (
 	"syscall"
 
 	"github.com/limpet-games/limpet/internal/backup"
+	"github.com/limpet-games/limpet/internal/backup/hosted"
 	"github.com/limpet-games/limpet/internal/backup/offsite"
 	"github.com/limpet-games/limpet/internal/backup/recovery"
 	"github.com/limpet-games/limpet/internal/ops/admin"
@@ -170,6 +171,22 @@ func (mv move) run(ctx context.Context, v service, out io.Writer) (err error) {
 		err = fmt.Errorf("%w\n%s runs again with its previous settings", err, unit)
 	}
 	return err
+}
+
+// passBackups lets the hosts that replace serve go on with its backups. It follows run, which has stopped serve.
+func (mv move) passBackups(v service) error {
+	s := mv.settings
+	replacesServe := v.nodes != nil && len(mv.leaving) > 0 && !mv.from.State.Joined
+	if !replacesServe || s.backupTo == "" {
+		return nil
+	}
+	last, err := offsite.LastDestination(mv.from.Dir)
+	if err != nil || backup.WithoutCredentials(string(last)) != backup.WithoutCredentials(string(s.backupTo)) {
+		return err
+	}
+	return s.withRedis(func(ctx context.Context, store *redisstore.Store) error {
+		return hosted.Succeed(ctx, store, mv.from.Dir)
+	})
 }
 
 func (mv move) copyStore(ctx context.Context, dir datadir.Dir, out io.Writer) (err error) {

@@ -62,23 +62,28 @@ func findValue(args []string, flag string) (int, string) {
 	return -1, ""
 }
 
-// settingsSaver provides the files of datadir.RestoredSettings for each backup.
+// settingsSaver provides the files of datadir.RestoredSettings for each backup, on one server and in a cluster.
 type settingsSaver struct {
-	settings offsite.Settings
 	gameEnv  string
-	contents map[string][]byte // by entry; like the children, it keeps what it has read if a file goes away
+	contents map[string][]byte // by name; like the nodes, it keeps what it has read if a file goes away
 }
 
-func newSettingsSaver(s *settings, game string, dir datadir.Dir) *settingsSaver {
-	variables := slices.DeleteFunc(saved(s.variables()), func(entry string) bool {
-		return isSetting(entry, "data", "backup-to", "run-tasks")
-	})
-	current := offsite.Settings{Game: game, Variables: variables, HostArgs: s.hostArgs}
-	saver := &settingsSaver{current, service{name: game}.gameEnvCopy(), map[string][]byte{}}
-	if absent(saver.gameEnv) {
+// newSettingsSaver returns a saver for the data directory dir, which is "" for a host.
+func newSettingsSaver(game string, dir datadir.Dir) *settingsSaver {
+	saver := &settingsSaver{service{name: game}.gameEnvCopy(), map[string][]byte{}}
+	if absent(saver.gameEnv) && dir != "" {
 		saver.gameEnv = dir.Path(offsite.GameEnvFile)
 	}
 	return saver
+}
+
+// forBackups returns the function that provides the settings of serve for its backups.
+func (s *settings) forBackups(game string, dir datadir.Dir) func() ([]remote.File, error) {
+	variables := slices.DeleteFunc(saved(s.variables()), func(entry string) bool {
+		return isSetting(entry, "data", "backup-to", "run-tasks", "join") // the last is of a cluster whose backup it was restored from
+	})
+	current, saver := offsite.Settings{Game: game, Variables: variables, HostArgs: s.hostArgs}, newSettingsSaver(game, dir)
+	return func() ([]remote.File, error) { return saver.save(current, saver.read) }
 }
 
 // isSetting reports whether an entry of an environment sets one of the flags.
@@ -86,21 +91,40 @@ func isSetting(entry string, names ...string) bool {
 	return slices.ContainsFunc(names, func(flag string) bool { return strings.HasPrefix(entry, setting(flag, "")) })
 }
 
-func (s *settingsSaver) files() (files []remote.File, err error) {
-	add := func(name, file string) string {
-		entry := path.Join(datadir.RestoredSettings, name)
-		if data, err := os.ReadFile(flags.Trim(file)); err == nil {
-			s.contents[entry] = data
-		}
-		if s.contents[entry] == nil { // the children have started without it
+// read returns a file of this machine, or nil if it has never been readable. name is as from withPaths.
+func (s *settingsSaver) read(name, file string) []byte {
+	if data, err := os.ReadFile(flags.Trim(file)); err == nil {
+		s.contents[name] = data
+	}
+	return s.contents[name]
+}
+
+// save returns the settings, the game's variables, and the files that the settings name, which it gets from read.
+func (s *settingsSaver) save(current offsite.Settings, read func(name, file string) []byte) (files []remote.File, err error) {
+	if data := s.read("game.env", s.gameEnv); data != nil {
+		files = append(files, remote.FileOf(offsite.GameEnvFile, data))
+	}
+	current = withPaths(current, func(name, file string) string {
+		data := read(name, file)
+		if data == nil { // the nodes have started without it
 			return file
 		}
-		files = append(files, remote.FileOf(entry, s.contents[entry]))
+		entry := path.Join(datadir.RestoredSettings, name)
+		files = append(files, remote.FileOf(entry, data))
 		return entry
-	}
-	add(path.Base(offsite.GameEnvFile), s.gameEnv)
-	text, err := json.MarshalIndent(withPaths(s.settings, add), "", "  ")
+	})
+	text, err := json.MarshalIndent(current, "", "  ")
 	return append(files, remote.FileOf(offsite.SettingsFile, text)), err
+}
+
+// locatedIn returns restored settings with the paths that their files have in dir.
+func locatedIn(dir datadir.Dir, restored offsite.Settings) offsite.Settings {
+	return withPaths(restored, func(_, file string) string {
+		if path.Dir(file) == datadir.RestoredSettings {
+			return dir.Path(file)
+		}
+		return file
+	})
 }
 
 // inherit makes the settings that a restore has left the defaults, by setting the variables that are unset. It must
@@ -129,14 +153,9 @@ func (s *settings) inherit(a *app, args []string) error {
 	if err != nil {
 		return err
 	}
-	restored = withPaths(restored, func(_, file string) string {
-		if path.Dir(file) == datadir.RestoredSettings {
-			return dir.Path(file)
-		}
-		return file
-	})
+	restored = locatedIn(dir, restored)
 	s.inherited, s.hostArgs = true, restored.HostArgs
-	s.restoredTo = restored.Get("backup-to")
+	s.restoredTo, s.lacksGateway = restored.Get("backup-to"), restored.LacksGateway
 	for _, flag := range []string{"alert-url", "heartbeat-url"} {
 		isOn := !slices.Contains([]string{"", "off"}, restored.Get(flag))
 		isGiven := hasFlag(args, flag) || variable(flag) != ""

@@ -43,7 +43,7 @@ func TestInstallTakesRestoredSettings(t *testing.T) {
 	must(t, os.CopyFS(old, fstest.MapFS{"both.pem": {Data: []byte("pem")}, offsite.GameEnvFile: {Data: []byte("A=b")}}))
 	pem := filepath.Join(old, "both.pem")
 	s := parse("--data", old, "--tls-cert", pem, "--tls-key", pem, "--hosts", "3", "--origins", "https://a.example", "--", "--checkpoint-keys-file="+pem)
-	files, err := newSettingsSaver(s, a.name, datadir.Dir(old)).files()
+	files, err := s.forBackups(a.name, datadir.Dir(old))()
 	must(t, err)
 	for _, f := range files {
 		var text strings.Builder

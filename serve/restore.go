@@ -22,7 +22,7 @@ import (
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 )
 
-const restoreHelp = `Brings back what this server's store has lost. It compares the store and the newest backup room by room, and the later state wins. Hosts on Redis can keep running; the embedded store needs a stopped game. On a new machine, it also restores the secrets and the settings.
+const restoreHelp = `Brings back what this server's store has lost. It compares the store and the newest backup room by room, and the later state wins. Hosts on Redis can keep running; the embedded store needs a stopped game. On a machine where the game is not installed, it also restores the secrets and the settings, of one server or of a cluster.
 
 With --at, every room returns to the backup of that time. Stop the game first.
 
@@ -45,6 +45,7 @@ func (a *app) runRestore(ctx context.Context, args []string, std cli.Streams) in
 	f.String(&r.Key, "backup-key", "", "FILE", "the key of the backups, or a file with it; defaults to this server's")
 	f.Bool(&list, "list", "list the times of the backups, and change nothing")
 	f.Bool(&r.TestCopy, "test-copy", "make a copy for testing, which never writes to a bucket, and sends no alert or heartbeat")
+	f.Bool(&r.RoomsOnly, "rooms-only", "restore no secrets and settings, although the game is not installed on this machine")
 	f.Bool(&r.AllDeletions, "all-deletions", "also delete the users whom another server has deleted since the backup")
 	f.String(new(string), "redis", "", "URL", "the Redis for the rooms; defaults to this server's")
 	new(daemon.RedisTLS).Register(f)
@@ -70,6 +71,8 @@ func (a *app) runRestore(ctx context.Context, args []string, std cli.Streams) in
 		return f.Bad(fmt.Errorf("--at and --list need a bucket or a directory with backups, and %s is neither", r.From))
 	case !isRemote(r.From) && !r.At.IsZero() && f.Given()["at"] != "now":
 		return f.Bad(fmt.Errorf("%s is a single backup: to return every room to it, use --at now", r.From))
+	case r.RoomsOnly && r.TestCopy:
+		return f.Bad(errors.New("--rooms-only and --test-copy are mutually exclusive"))
 	case store != "" && t.given.Get("redis") == "":
 		return f.Bad(fmt.Errorf("%s has a store, not backups: to copy that to Redis, set --redis", operand))
 	case store != "":
@@ -148,9 +151,12 @@ func (t restoreTarget) restore(ctx context.Context, r recovery.Request, std cli.
 	if r.Scratch = variable("backup-dir"); t.isServer() || t.isBareStore() {
 		r.Scratch = string(t.dir)
 	}
-	if r.RoomsOnly, err = t.needsOnlyRooms(ctx, r); err != nil {
-		return err
+	hasOnlyRooms := recovery.IsDatabase(r.From)
+	if r.TestCopy && hasOnlyRooms {
+		return errors.New("a test copy needs a backup of a whole server, and this file has only rooms")
 	}
+	namesNothing := r.From == "" && absent(string(t.dir)) // it fails, and must leave no directory
+	r.RoomsOnly = r.RoomsOnly || !r.TestCopy && (t.isSetUp() || hasOnlyRooms || namesNothing)
 	if r.RoomsOnly {
 		if t.isBareStore() || !t.isServer() {
 			r.Store = string(t.dir)
@@ -174,25 +180,6 @@ func (t restoreTarget) restore(ctx context.Context, r recovery.Request, std cli.
 	}
 	r.UID, r.GID = owner(info)
 	return service{name: r.Game, data: r.Dir}.keepRestored(func() error { return applyRestore(ctx, r, say) })
-}
-
-// needsOnlyRooms reports whether the server has all else, or needs nothing else.
-func (t restoreTarget) needsOnlyRooms(ctx context.Context, r recovery.Request) (bool, error) {
-	switch hasSecrets := t.dir.Has(datadir.ClusterKey) && recovery.CheckFinished(t.dir) == nil; {
-	case r.TestCopy && recovery.IsDatabase(r.From):
-		return false, errors.New("a test copy needs a backup of a whole server, and this file has only rooms")
-	case r.TestCopy:
-		return false, nil
-	case t.isBareStore(), recovery.IsDatabase(r.From), t.usesRedis() && t.state != nil && hasSecrets:
-		return true, nil
-	case r.File != nil, t.isServer(), t.given.Get("data") != "":
-		return false, nil
-	}
-	ofCluster, err := recovery.IsOfCluster(ctx, r)
-	if namesNothing := r.From == "" && errors.Is(err, recovery.ErrNoBackups); namesNothing || t.usesRedis() {
-		return ofCluster, err
-	}
-	return ofCluster, nil // the restore meets the error again, and keeps a new server from starting without rooms
 }
 
 func applyRestore(ctx context.Context, r recovery.Request, say lines) error {

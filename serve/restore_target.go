@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path"
 
 	"github.com/rs/zerolog"
 
@@ -73,6 +72,13 @@ func (t restoreTarget) isServer() bool {
 	return t.dir.Has(datadir.StateFile) || hasData && !t.dir.Has(datadir.RestoreFailed)
 }
 
+// isSetUp reports whether the machine has all but the rooms. Any other is a new one, and also gets the secrets and the settings.
+func (t restoreTarget) isSetUp() bool {
+	hasSecrets := t.dir.Has(datadir.ClusterKey) && recovery.CheckFinished(t.dir) == nil
+	isHostsContainer := t.dir == "" || variable("join") != "" && variable("redis") != "" && t.given.Get("data") == ""
+	return isHostsContainer || t.isBareStore() || t.usesRedis() && t.state != nil && hasSecrets
+}
+
 // findRedis implements [recovery.Request.FindRedis]. A server that runs without install has its flags only in its backups.
 func (t restoreTarget) findRedis(backups ...datadir.Dir) (recovery.Redis, error) {
 	for _, s := range []offsite.Settings{t.given, t.installed} {
@@ -89,12 +95,7 @@ func (t restoreTarget) findRedis(backups ...datadir.Dir) (recovery.Redis, error)
 		if s.Get("redis") == "" || t.state != nil && t.state.RedisAt != redisLocation(s.Get("redis")) {
 			continue
 		}
-		r, err := redisOf(withPaths(s, func(_, file string) string {
-			if path.Dir(file) == datadir.RestoredSettings {
-				return dir.Path(file)
-			}
-			return file
-		}))
+		r, err := redisOf(locatedIn(dir, s))
 		r.OfBackup = t.state == nil
 		return r, err
 	}

@@ -135,7 +135,7 @@ func TestRestoreOfHostsThatWereStartedByHand(t *testing.T) {
 	if _, err := os.Stat(string(m.data)); err == nil {
 		t.Error("a restore without backups has created a data directory")
 	}
-	m.run(1, "--backup-key", "restore", "backups") // it must not make the next one take this machine for a server
+	m.run(1, "--backup-key", "restore", "backups") // it must not keep the next one from working
 	_, advised, _ := strings.Cut(awaits.Do, " restore ")
 	advised, _, _ = strings.Cut(advised, " where a host runs")
 	cmd := exec.Command("sh", "-c", `"$0" restore `+advised, filepath.Join(m.home, "mygame"))

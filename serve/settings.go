@@ -138,7 +138,7 @@ func (s *settings) parse(args []string, std cli.Streams) (status int, ok bool) {
 		return s.flags.Bad(err), false
 	}
 	s.isolate(std.Err)
-	if err := s.chooseListen(); err != nil {
+	if err := errors.Join(s.checkGateway(), s.chooseListen()); err != nil {
 		return s.flags.Bad(err), false
 	}
 	if strings.HasPrefix(s.ops, ":") { // the same addresses, but a URL needs a host

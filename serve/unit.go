@@ -240,7 +240,7 @@ func (v service) unitText() string {
 
 // nodeUnitText returns the unit of a cluster's node. The gateway rereads its files when they change.
 func (v service) nodeUnitText(n clusterNode) string {
-	commands := "ExecStart=" + v.program() + " roomd" + v.hostWords() + "\n"
+	commands := v.copyCommands("ExecStartPre") + "ExecStart=" + v.program() + " roomd" + v.hostWords() + "\n"
 	if n.role == gatewayRole {
 		commands = v.copyCommands("ExecStartPre") + "ExecStart=" + v.program() + " gatewayd\n" + v.copyCommands("ExecReload")
 	}

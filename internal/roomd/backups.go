@@ -7,6 +7,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/storeloss"
@@ -33,6 +34,8 @@ type BackupConfig struct {
 	Log   zerolog.Logger
 	// IsHeld reports whether the host may not run rooms yet, because its build is not accepted.
 	IsHeld func() bool
+	// Gateway asks a gateway of the cluster for its settings.
+	Gateway func(context.Context) (daemon.GatewaySettings, error)
 }
 
 // Backups makes the backups of a cluster while its host is the elected one.

@@ -11,7 +11,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/ops/api"
@@ -58,13 +57,13 @@ func (b *backupFlags) check(store storeFlags) error {
 }
 
 // startBackups adds the backups to the process. Call it before the rooms are added, so that the last backup has their last saves.
-func (s *settings) startBackups(p *daemon.Wiring, node directory.NodeID, store snapshot.Store, isHeld func() bool) (err error) {
+func (s *settings) startBackups(p *daemon.Wiring, cluster *daemon.Cluster, store snapshot.Store, isHeld func() bool) (err error) {
 	b := &s.backups
 	if !b.isOn() || s.host.Isolated != nil { // the host of an isolated kind leaves them to its parent
 		return nil
 	}
 	b.restoreArgs = restoreArgs(s.flags, b.To)
-	b.Node, b.Store, b.Flags, b.Log, b.IsHeld = node, store, s.flags, p.Log, isHeld
+	b.Node, b.Store, b.Flags, b.Log, b.IsHeld, b.Gateway = cluster.ID, store, s.flags, p.Log, isHeld, cluster.GatewaySettings
 	if b.running, err = roomd.NewBackups(b.BackupConfig); err != nil {
 		return daemon.BadSetting(err)
 	}
@@ -113,6 +112,9 @@ func restoreArgs(f *flags.Set, to string) string {
 			words = append(words, "--"+name)
 		}
 		words = append(words, value)
+	}
+	if words != nil { // restore cannot see that this machine is set up
+		words = append(words, "--rooms-only")
 	}
 	return display.Command(words...)
 }

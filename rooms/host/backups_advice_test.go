@@ -8,11 +8,11 @@ import (
 
 func TestAdviceToRestoreHasNoSecrets(t *testing.T) {
 	for want, args := range map[string][]string{
-		`'s3://***@bucket/game?token=***&region=eu' --backup-key '***' --redis 'redis://***@redis:6379/0'`: {
+		`'s3://***@bucket/game?token=***&region=eu' --backup-key '***' --redis 'redis://***@redis:6379/0' --rooms-only`: {
 			"--backup-to", "s3://id:se/cr@t@bucket/game?token=secret&region=eu", "--backup-key", "AGE-SECRET-KEY-1SECRET",
 			"--redis", "redis://limpet:secret@redis:6379/0"},
-		"s3://bucket/game": {"--backup-to", "s3://bucket/game"},
-		"":                 nil,
+		"s3://bucket/game --rooms-only": {"--backup-to", "s3://bucket/game"},
+		"":                              nil,
 	} {
 		t.Setenv(flags.EnvName("redis"), "redis://installed")
 		var b backupFlags

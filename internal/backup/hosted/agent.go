@@ -37,6 +37,9 @@ const (
 	// youth is how long after its start a host goes first in an election. A rolling upgrade stops the other hosts next, and
 	// each new leader has to copy the whole store.
 	youth = 10 * time.Minute
+	// longestWatch is what one watch of the bucket should take at most. Each new leader begins it again, and that must not hide
+	// that no backups are made.
+	longestWatch = remote.Interval + remote.Grace + 2*Patience
 )
 
 // Store is the store of a cluster.
@@ -99,7 +102,8 @@ func (a *Agent) Status() api.RemoteBackups {
 		s.AgeMS = new(max(0, time.Since(s.Last).Milliseconds()))
 	}
 	limit := remote.OverdueAfter(time.Duration(s.EveryMS)*time.Millisecond, true)
-	s.Overdue = time.Since(r.Due) > limit && time.Since(s.Last) > limit
+	waitsTooLong := !r.WaitingSince.IsZero() && time.Since(r.WaitingSince) > longestWatch
+	s.Overdue = waitsTooLong || time.Since(r.Due) > limit && time.Since(s.Last) > limit
 	return s
 }
 

@@ -233,6 +233,58 @@ func TestImportedRedisContinuesOnceTheOriginalIsSilent(t *testing.T) {
 	}
 }
 
+// serve runs the backups of a server on this Redis for a while. It is restored from the newest backup.
+func (w *world) serve(d time.Duration) datadir.Dir {
+	dir := datadir.Dir(filepath.Join(w.dir, "serve"))
+	head, _ := w.head()
+	must(w.t, os.MkdirAll(dir.Path(datadir.Secrets), 0o700))
+	must(w.t, errors.Join(offsite.AdoptKey(dir, w.key), offsite.EnsureIdentity(dir), remote.Standing{}.Inherit(dir.Path(datadir.Remote), head, "")))
+	backups, err := offsite.New(offsite.Config{
+		Dir: dir, To: offsite.Destination(filepath.Join(w.dir, "bucket")), Bucket: w.bucket, Schedule: offsite.Schedule{Keep: time.Hour}, Server: "serve",
+		Redis:    testStore{w.store.Connect(func(_ context.Context, _ string, do func()) error { do(); return nil }), true},
+		Settings: func() ([]remote.File, error) { return nil, nil }, Build: func() (id, path string) { return "build", os.DevNull },
+	})
+	must(w.t, err)
+	ctx, cancel := context.WithTimeout(context.Background(), d)
+	defer cancel()
+	backups.Run(ctx)
+	return dir
+}
+
+func TestHostsThatSucceedServeWatchNoLongerThanIt(t *testing.T) {
+	const watch = remote.Interval + remote.Grace
+	for _, served := range []time.Duration{watch - 20*time.Second, 2 * watch} {
+		inWorld(t, func(t *testing.T, w *world) {
+			original := w.start("old#1")
+			time.Sleep(10 * time.Second)
+			original.stop()
+			restored := w.withRedis(true)
+			dir := restored.serve(served)
+			must(t, Succeed(t.Context(), restored.store.Connect(func(_ context.Context, _ string, do func()) error { do(); return nil }), dir))
+			restored.start("new#1")
+			time.Sleep(40 * time.Second)
+			w.wantHead("new", 2)
+		})
+	}
+}
+
+func TestWatchThatBeginsAgainAndAgainIsOverdue(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		original := w.start("old#1")
+		time.Sleep(10 * time.Second)
+		original.stop()
+		restored := w.withRedis(true)
+		for i, node := range []directory.NodeID{"new#1", "new#2", "new#3"} {
+			h := restored.start(node)
+			time.Sleep(remote.Interval)
+			if s := h.Status(); !s.Waiting || s.Overdue != (i == 2) {
+				t.Errorf("after %d minutes, the cluster reports %+v", i+1, s)
+			}
+			h.stop()
+		}
+	})
+}
+
 func TestOlderRedisIsNotBackedUp(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		a := w.start("a#1")

@@ -58,7 +58,12 @@ func (t *term) describe(leader directory.NodeID) report {
 		s.NoInstant = earlier.NoInstant
 	}
 	s.Check = withEarlierCheck(s.Check, earlier.Check)
-	if s.Waiting {
+	switch {
+	case !s.Waiting:
+		r.WaitingSince = time.Time{}
+	case r.WaitingSince.IsZero():
+		r.Due, r.WaitingSince = time.Now(), time.Now()
+	case time.Since(r.WaitingSince) < longestWatch:
 		r.Due = time.Now()
 	}
 	r.Status = s

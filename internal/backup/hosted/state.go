@@ -5,12 +5,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/backup/offsite"
 	"github.com/limpet-games/limpet/internal/backup/remote"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/snapshot"
 )
 
@@ -36,6 +38,8 @@ type report struct {
 	// Due is since when the cluster owes a backup, unless it has made a later one. A new leader keeps it, so that backups
 	// are overdue even if no leader lasts long.
 	Due time.Time `json:"due"`
+	// WaitingSince is when the cluster began to watch the bucket, under whichever leader. It is zero if it does not.
+	WaitingSince time.Time `json:"waiting_since,omitzero"`
 }
 
 // state is one revision of the table.
@@ -137,4 +141,22 @@ func Continue(ctx context.Context, store snapshot.Tables, identity []byte, stand
 		}
 	}
 	return err
+}
+
+// Succeed gives a store the identity and the standing of the serve that has used dir, and has stopped. The hosts then go on
+// where it has ended, without watching the bucket anew. It leaves a store alone whose hosts have made backups.
+func Succeed(ctx context.Context, store snapshot.Tables, dir datadir.Dir) error {
+	s, err := readState(ctx, store)
+	if err != nil || s.Rows[leaderRow] != nil {
+		return err
+	}
+	standing, err := remote.ReadStanding(dir.Path(datadir.Remote))
+	if err != nil {
+		return err
+	}
+	identity, err := os.ReadFile(dir.Path(datadir.ServerID))
+	if err != nil {
+		return err
+	}
+	return Continue(ctx, store, identity, standing)
 }

@@ -24,8 +24,8 @@ type Settings struct {
 	Game      string   `json:"game"`
 	Variables []string `json:"variables"` // NAME=VALUE
 	HostArgs  []string `json:"host_args,omitempty"`
-	// OfCluster is set if hosts have made the backup. It then has only those of their settings that suit serve too.
-	OfCluster bool `json:"of_cluster,omitempty"`
+	// LacksGateway is set if a host has made the backup without hearing from a gateway, as all of release 0.14.0 have.
+	LacksGateway bool `json:"of_cluster,omitempty"`
 }
 
 // ReadSettings reads the settings that a restore has left.

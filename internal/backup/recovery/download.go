@@ -29,8 +29,6 @@ func (p *Plan) download(ctx context.Context) error {
 	if err := p.downloadSecrets(ctx, m, p.staging); err != nil {
 		return err
 	}
-	settings, _ := offsite.ReadSettings(p.staging) // adaptSettings reports the error
-	p.forHosts = settings.OfCluster && !p.req.TestCopy
 	if err := p.unpackRooms(ctx, m); err != nil {
 		return err
 	}
@@ -44,7 +42,7 @@ func (p *Plan) download(ctx context.Context) error {
 		return err
 	}
 	if p.req.Dir != datadir.System(p.req.Game) {
-		p.adviseOnServe("Pass --data %s to install or serve, so that it uses the restored data.", p.req.Dir)
+		p.onServe.Addf("Pass --data %s to install or serve, so that it uses the restored data.", p.req.Dir)
 	}
 	if p.isCarried {
 		p.Backup = remote.ID{} // it means nothing in the server's bucket
@@ -74,7 +72,7 @@ func (p *Plan) unpackBuild(ctx context.Context, m remote.Manifest) error {
 	version := cmp.Or(m.Files[offsite.BuildFile].Version, m.Pending[offsite.BuildFile])
 	if p.req.Build == version || version == "" {
 		if !p.hasRun() {
-			p.adviseOnServe("Start the server with %s install, or with serve.", p.req.Command)
+			p.onServe.Addf("Start the server with %s install, or with serve.", p.req.Command)
 		}
 		return nil
 	}
@@ -98,10 +96,7 @@ func (p *Plan) unpackBuild(ctx context.Context, m remote.Manifest) error {
 	if p.hasRun() {
 		install += " --force"
 	}
-	if p.forHosts {
-		p.notes.Addf("The hosts ran another build than this one. It is now %s.", p.req.Dir.Path(datadir.RestoredBuild, p.req.Game))
-	}
-	p.adviseOnServe("The server ran another build than this one. Start that with %s %s, or with serve.", p.req.Dir.Path(datadir.RestoredBuild, p.req.Game), install)
+	p.onServe.Addf("The server ran another build than this one. Start that with %s %s, or with serve.", p.req.Dir.Path(datadir.RestoredBuild, p.req.Game), install)
 	downloaded := p.staging.Path(datadir.RestoredBuild, offsite.BuildFile)
 	return errors.Join(os.Chmod(downloaded, 0o700), os.Rename(downloaded, p.staging.Path(datadir.RestoredBuild, p.req.Game)))
 }
@@ -110,9 +105,6 @@ func (p *Plan) unpackBuild(ctx context.Context, m remote.Manifest) error {
 func (p *Plan) unpackRooms(ctx context.Context, m remote.Manifest) error {
 	if cut := m.OfRedis; cut != nil && cut.Caveat() != "" {
 		p.notes.Addf("%s", display.Printable(cut.Caveat()))
-	}
-	if p.forHosts && !p.req.RoomsOnly {
-		p.notes.Addf("The secrets of the hosts are in %s.", p.req.Dir.Path(datadir.Secrets))
 	}
 	return p.source.RestoreStore(ctx, m, p.staging.Path(datadir.Store))
 }

@@ -18,7 +18,7 @@ func (p *Plan) install() (replaced string, err error) {
 			return "", err
 		}
 		if p.redis.URL == "" {
-			p.adviseOnServe("This backup has no rooms, because they were in Redis: pass --redis to serve or install.")
+			p.onServe.Addf("This backup has no rooms, because they were in Redis: pass --redis to serve or install.")
 		}
 	}
 	err = filepath.WalkDir(string(p.staging), func(name string, _ fs.DirEntry, err error) error {

@@ -88,7 +88,7 @@ func (p *Plan) keepLasting(ctx context.Context, dir string, local backup.Lasting
 	if !backup.HasStore(dir) {
 		return nil
 	}
-	own := p.replacesOwnData() || p.req.RoomsOnly
+	own := p.replacesOwnData() || p.req.RoomsOnly || p.redis.URL != "" // a Redis outlives its server's machine
 	knowsBans := head.Bans != nil || (own && local.Bans != nil)
 	if p.isLater(head) && !knowsBans {
 		p.notes.Addf("The newest backup does not list its bans, so repeat those that you have made since this one.")

@@ -77,8 +77,6 @@ type Plan struct {
 	made    origin          // known once the backup is unpacked
 	before  remote.Standing // of the server whose data is replaced
 	redis   Redis
-	// forHosts is set if the hosts of a cluster will run on the result. They need only its secrets.
-	forHosts bool
 	// isCarried is set for a file, and for a directory with its own key. The restored server does not back up to those.
 	isCarried bool
 	// noBackups is set if there are none, in which case the embedded store can still be repaired.
@@ -217,13 +215,6 @@ func (p *Plan) findRedis(ctx context.Context, head remote.Last) (err error) {
 	return err
 }
 
-// adviseOnServe adds a note about starting serve on the restored directory, if that is the next step.
-func (p *Plan) adviseOnServe(format string, args ...any) {
-	if !p.forHosts && !p.req.RoomsOnly {
-		p.onServe.Addf(format, args...)
-	}
-}
-
 func (p *Plan) unpack(ctx context.Context) error {
 	if p.req.File == nil {
 		return p.source.explain(ctx, p.Backup, p.download(ctx))
@@ -251,6 +242,9 @@ func (p *Plan) unpack(ctx context.Context) error {
 func (p *Plan) restoreDir(ctx context.Context, head remote.Last) (replaced string, err error) {
 	own := p.replacesOwnData()
 	if err := p.keepSecrets(ctx, own, head); err != nil {
+		return "", err
+	}
+	if err := p.ensureClusterKey(); err != nil {
 		return "", err
 	}
 	if p.staging.Has(offsite.SettingsFile) {

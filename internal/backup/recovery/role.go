@@ -49,7 +49,7 @@ func (p *Plan) assignRole(own bool) error {
 	case !p.staging.Has(datadir.BackupURL):
 		return os.Mkdir(dir, 0o700) // which ends an earlier role
 	case !standing.Holds(p.source.head()):
-		p.adviseOnServe("This server takes over the backups, the alerts and the heartbeat about two minutes after its start, unless " +
+		p.onServe.Addf("This server takes over the backups, the alerts and the heartbeat about two minutes after its start, unless " +
 			"the original makes another backup. To practice a restore, use --test-copy.")
 	}
 	return standing.Inherit(dir, p.source.head(), p.made.identity)
@@ -57,7 +57,7 @@ func (p *Plan) assignRole(own bool) error {
 
 // ofOriginal lists the settings that name the original's store and addresses.
 var ofOriginal = []string{
-	"redis-ca", "redis-cert", "redis-key", "ops", "listen", "listen-http", "domain", "canonical-host", "tls-cert", "tls-key",
+	"redis-ca", "redis-cert", "redis-key", "join", "ops", "listen", "listen-http", "domain", "canonical-host", "tls-cert", "tls-key",
 	"acme-email", "acme-directory", "acme-ca", "acme-profile", "acme-eab-file",
 }
 
@@ -79,14 +79,23 @@ func (p *Plan) adaptSettings() error {
 		for _, flag := range slices.Concat(offsite.Outward, ofOriginal) {
 			s.Set(flag, "")
 		}
+		s.LacksGateway = false
 		p.notes.Addf("serve and install now default to the backup's settings, but listen on 127.0.0.1:8080, and use the embedded store.")
 	case (sameKey || p.isCarried) && p.hasRun() && !wasCopy:
 		return os.RemoveAll(p.staging.Path(datadir.RestoredSettings))
 	case p.isCarried:
-		p.adviseOnServe("serve and install now default to the backup's settings, except for --backup-to.")
+		p.onServe.Addf("serve and install now default to the backup's settings, except for --backup-to.")
 	default:
 		s.Set("backup-to", string(p.source.from))
-		p.adviseOnServe("serve and install now default to the backup's settings, and go on backing up to %s.", p.source.Bucket)
+		p.onServe.Addf("serve and install now default to the backup's settings, and go on backing up to %s.", p.source.Bucket)
+	}
+	if s.LacksGateway {
+		p.onServe.Addf("This backup lacks the settings of the cluster's gateways, as those of release 0.14.0 do. Give install or serve " +
+			"the domain, the certificates and the login keys again. Give install --join too, unless the game is to run on this machine alone.")
+	}
+	if seeds := s.Get("join"); seeds != "" {
+		p.onServe.Addf("install joins the cluster at %s. If none of those is this machine, or still runs, give it --join with this "+
+			"machine's address first. serve runs the game on this machine alone.", display.Printable(seeds))
 	}
 	return s.Write(p.staging)
 }

@@ -10,7 +10,9 @@ import (
 	"slices"
 
 	"github.com/limpet-games/limpet/internal/backup"
+	"github.com/limpet-games/limpet/internal/backup/offsite"
 	"github.com/limpet-games/limpet/internal/backup/remote"
+	"github.com/limpet-games/limpet/internal/supervisor"
 	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/internal/sys/display"
 )
@@ -37,6 +39,14 @@ func (p *Plan) keepSecrets(ctx context.Context, own bool, head remote.Last) erro
 		p.notes.Addf("The tokens and other secrets are from a backup. If you have revoked one since, or banned a user, do so again.")
 	}
 	return nil
+}
+
+// ensureClusterKey gives a secret to a cluster that has run on loopback without one, because every data directory has one.
+func (p *Plan) ensureClusterKey() error {
+	if p.staging.Has(datadir.ClusterKey) || !p.staging.Has(offsite.SettingsFile) {
+		return nil
+	}
+	return supervisor.EnsureSecret(p.staging.Path(datadir.ClusterKey))
 }
 
 // takeSecretsOfHead takes the secrets of a later remote backup, and its settings, which have secrets too.

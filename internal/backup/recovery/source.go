@@ -134,28 +134,6 @@ func (r Request) serverOf(ctx context.Context, s source, id remote.ID) string {
 	return display.Printable(m.Server)
 }
 
-// IsOfCluster reports whether the hosts of a cluster have made the backup of a request.
-func IsOfCluster(ctx context.Context, r Request) (bool, error) {
-	r.RoomsOnly = true
-	p, err := NewPlan(ctx, r)
-	if err == nil {
-		err = p.makeStaging()
-	}
-	if err != nil {
-		return false, err
-	}
-	defer func() { _ = os.RemoveAll(string(p.staging)) }()
-	m, err := p.source.Manifest(ctx, p.Backup)
-	if err == nil {
-		err = p.source.RestoreFiles(ctx, m, string(p.staging), []string{offsite.SettingsFile})
-	}
-	if err != nil {
-		return false, p.source.explain(ctx, p.Backup, err)
-	}
-	settings, err := offsite.ReadSettings(p.staging)
-	return settings.OfCluster, err
-}
-
 // IsDatabase reports whether a file is the backup of a SQLite store alone, as limpet backup wrote them before release 0.14.
 func IsDatabase(name string) bool {
 	const magic = "SQLite format 3"

@@ -36,6 +36,8 @@ type claim struct {
 	Role      Role   `json:"role,omitempty"`
 	// Source is the identity of the server whose backup was restored.
 	Source string `json:"source,omitempty"`
+	// SilentMS is how long a copy has seen the inherited head stay the head, so that a restart does not begin the watch again.
+	SilentMS int64 `json:"silent_ms,omitempty"`
 	// Place is the inode of the claim's directory, or 0. A claim that is found in another has been copied.
 	Place uint64 `json:"place,omitempty"`
 
@@ -60,6 +62,9 @@ func readClaim(dir string) (c claim, err error) {
 	place, err := inodeOf(dir)
 	c.copied = c.Place != 0 && c.Place != place
 	neverWrote := c.Inherited != "" && len(c.Known) == 0 // a restore by release 0.11.0 sets no role
+	if c.copied {
+		c.SilentMS = 0
+	}
 	if c.copied || neverWrote {
 		c.Role = Copy
 	}

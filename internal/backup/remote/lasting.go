@@ -117,6 +117,24 @@ func (r Repository) readLast(ctx context.Context, id ID) (l Last, err error) {
 	return l, err
 }
 
+// NewestFile returns a small file of the newest backup whose manifest is readable. It is nil if that lacks the file, or if the
+// file is damaged.
+func (r Repository) NewestFile(ctx context.Context, name string) ([]byte, error) {
+	all, err := List(ctx, r.Bucket)
+	if err != nil {
+		return nil, err
+	}
+	_, m, err := r.findManifest(ctx, all, func(Manifest) bool { return true })
+	if err != nil {
+		return nil, err
+	}
+	data, err := r.readFile(ctx, m, name)
+	if isDamage(err) {
+		return nil, nil
+	}
+	return data, err
+}
+
 // readFile returns a small file of a backup, or nil if there is none.
 func (r Repository) readFile(ctx context.Context, m Manifest, name string) (data []byte, err error) {
 	file, ok := m.Files[name]

@@ -84,7 +84,7 @@ func (a *attempt) findPosition(ctx context.Context) error {
 	if mustWait && !a.watch.isOver() {
 		return ErrWaiting
 	}
-	a.claim.Role = Original // it is written with the backup
+	a.claim.Role, a.claim.SilentMS = Original, 0 // it is written with the backup
 	a.update(func() { a.role = Original })
 	return nil
 }
@@ -131,6 +131,7 @@ func (a *attempt) readHead(ctx context.Context) (Manifest, error) {
 // observe accounts for a listing that began at asked. Only the time between two good listings counts as silence, because
 // a bucket that hangs or fails keeps the original from writing too.
 func (a *attempt) observe(ctx context.Context, asked time.Time) error {
+	isInherited := a.head.String() == a.claim.Inherited
 	switch w := &a.watch; {
 	case w.head != a.head:
 		m, err := a.readHead(ctx)
@@ -138,6 +139,9 @@ func (a *attempt) observe(ctx context.Context, asked time.Time) error {
 			return err
 		}
 		*w = watch{head: a.head, patience: time.Duration(m.NextMS)*time.Millisecond + Grace}
+		if isInherited {
+			w.silence = time.Duration(a.claim.SilentMS) * time.Millisecond
+		}
 		a.update(func() { a.quietUntil = time.Now().Add(w.patience + a.cfg.Every) })
 	case w.isOver():
 	case w.listed.IsZero():
@@ -146,6 +150,10 @@ func (a *attempt) observe(ctx context.Context, asked time.Time) error {
 		w.silence += asked.Sub(w.listed)
 	}
 	a.watch.listed = time.Now()
+	if seen := a.watch.silence.Milliseconds(); isInherited && seen != a.claim.SilentMS {
+		a.claim.SilentMS = seen
+		return a.claim.write(a.cfg.Dir)
+	}
 	return nil
 }
 

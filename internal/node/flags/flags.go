@@ -420,6 +420,21 @@ func (f *Set) Environment() (env []string) {
 	return env
 }
 
+// Others returns args without the flags of this set and their values.
+func (f *Set) Others(args []string) (others []string) {
+	for i := 0; i < len(args); i++ {
+		name, _, hasValue := strings.Cut(strings.TrimLeft(args[i], "-"), "=")
+		known := slices.IndexFunc(f.order, func(s *setting) bool { return s.name == name })
+		switch {
+		case known < 0 || !strings.HasPrefix(args[i], "-"):
+			others = append(others, args[i])
+		case !hasValue && f.order[known].kind != "":
+			i++
+		}
+	}
+	return others
+}
+
 // Given returns the explicitly given settings by name, for the log. URLs are masked with [MaskURL].
 func (f *Set) Given() map[string]string {
 	given := map[string]string{}

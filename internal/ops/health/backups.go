@@ -113,6 +113,8 @@ func checkBackupsWork(l *Findings, b *api.RemoteBackups) {
 		return
 	case b.Error != "":
 		l.Found(BackupsFail, b.Error+"; "+last)
+	case b.Overdue && b.Waiting:
+		l.Found(BackupsFail, "the previous server may still use "+b.To+": if it is gone, run limpet backup --take-over; "+last)
 	case b.Overdue:
 		l.Found(BackupsFail, "writing to "+b.To+" is slow; "+last)
 	case b.Check != nil && b.Check.Error != "":

@@ -88,7 +88,7 @@ func TestLostRedis(t *testing.T) {
 		}
 		return nil
 	})
-	restore := []string{"restore", bucket[1], bucket[2], bucket[3], "--redis", oldRedis}
+	restore := []string{"restore", bucket[1], bucket[2], bucket[3], "--redis", oldRedis, "--rooms-only"}
 	if out := run("came back from the backup", restore...); strings.Contains(out, "not of one instant") {
 		t.Error(out)
 	}
