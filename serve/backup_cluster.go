@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -42,7 +41,7 @@ type clusterSettings struct {
 	backups remote.Repository
 	log     zerolog.Logger
 
-	failure string // why no gateway has answered the last time, to log it once
+	unanswered bool // no gateway has answered the last time, which the log has
 }
 
 func (c *clusterSettings) files() ([]remote.File, error) {
@@ -95,11 +94,11 @@ func (c *clusterSettings) gateway() (daemon.GatewaySettings, error) {
 	defer cancel()
 	s, err := c.ask(ctx)
 	if err == nil {
-		c.failure = ""
+		c.unanswered = false
 		return s, nil
 	}
-	if c.failure != err.Error() {
-		c.failure = err.Error()
+	if !c.unanswered {
+		c.unanswered = true
 		c.log.Info().Err(err).Msg("no gateway answers, so the backups keep the gateway's settings that they have")
 	}
 	text, err := c.backups.NewestFile(ctx, gatewayFile)
@@ -108,7 +107,7 @@ func (c *clusterSettings) gateway() (daemon.GatewaySettings, error) {
 	}
 	var kept daemon.GatewaySettings
 	if err := json.Unmarshal(text, &kept); err != nil {
-		return kept, errors.Join(errors.New("read the gateway's settings in the newest backup"), err)
+		return kept, fmt.Errorf("read the gateway's settings in the newest backup: %w", err)
 	}
 	return kept, nil
 }
