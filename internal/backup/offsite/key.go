@@ -86,7 +86,7 @@ func AdoptKey(dir datadir.Dir, key remote.Key) error {
 	}
 	path := dir.Path(datadir.BackupKey)
 	if dir.Has(datadir.BackupKey) {
-		if err := os.Rename(path, path+".until-"+time.Now().UTC().Format("20060102-150405.000")); err != nil {
+		if err := os.Rename(path, fmt.Sprint(path, ".until-", time.Now().UnixMilli())); err != nil {
 			return err
 		}
 	}
