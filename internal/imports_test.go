@@ -64,7 +64,7 @@ var only = map[string][]string{
 		"rooms/internal/deadline", "rooms/internal/panics", "rooms/internal/task", "rooms/internal/admit", "rooms/internal/spectate",
 		"rooms/internal/share", "rooms/internal/transfer", "rooms/internal/stay", "rooms/internal/result",
 		"rooms/internal/cooldown", "rooms/internal/outage", "rooms/internal/backlog", "rooms/internal/gamedata", "internal/cluster/rollcall",
-		"rooms/internal/failed", "rooms/internal/compat", "wire", "internal/peer", "internal/state/document", "internal/state/mirror", "internal/state/statesync", "internal/sys/recent",
+		"rooms/internal/failed", "rooms/internal/compat", "wire", "internal/peer", "internal/state/document", "internal/state/gotype", "internal/state/mirror", "internal/state/statesync", "internal/sys/recent",
 		"rooms/internal/maker", "rooms/internal/mistake", "internal/sys/prefetch", "internal/userroom", "internal/reason", otherModules,
 	},
 	"rooms/internal/maker":    {"rooms", "rooms/internal/route", "wire"},

@@ -148,10 +148,11 @@ type Timed interface {
 // A field that the saved state lacks keeps its value from [Kind.New]. A saved map
 // or slice replaces the one from New.
 //
-// A host refuses a kind whose state has a field that would not be saved: one that
-// is unexported, is a function or a channel, or holds a Member. Tag a field
-// `cbor:"-"` if it may be lost. The same goes for the fields of a handler without
-// State, unless its durability is [None].
+// Only the tag `cbor:"-"` says that a field may be lost. A host refuses a kind with
+// any other field that would not be saved: one of the state that is unexported, is
+// a function or a channel, or holds a Member, and one of the handler beside the
+// state, unless the durability is [None]. It also refuses a kind whose New gives
+// the states of all rooms the same map, slice or pointer.
 //
 // Pointers of one type that have the same target keep it. Any other value with two
 // names, such as a row of a slice and a pointer to it, becomes two copies when the

@@ -151,9 +151,9 @@ func shopOf[In any](price func(In) int) rooms.Kind {
 
 // counter counts inputs, and responds to each with a reply.
 type counter struct {
-	variant
-	word      string
-	rehearsal bool
+	variant   `cbor:"-"`
+	word      string `cbor:"-"`
+	rehearsal bool   `cbor:"-"`
 	count     int
 }
 

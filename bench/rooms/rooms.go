@@ -58,8 +58,8 @@ type world interface {
 type saved struct{ Seq, Inputs uint64 }
 
 type stateRoom struct {
-	options Options
-	room    *state.Room
+	options Options     `cbor:"-"`
+	room    *state.Room `cbor:"-"`
 	saved   saved
 }
 

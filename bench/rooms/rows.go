@@ -58,9 +58,9 @@ type tileWorld struct {
 		M tiles
 		Z stamp
 	}
-	rows int
+	rows int `cbor:"-"`
 	// set adds row i, or changes it if it exists.
-	set func(r api.Room, t *tiles, i int)
+	set func(r api.Room, t *tiles, i int) `cbor:"-"`
 }
 
 func (w *tileWorld) State() any                           { return &w.state }

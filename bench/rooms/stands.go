@@ -5,7 +5,7 @@ import api "github.com/limpet-games/limpet/rooms"
 // stands is a room whose members all watch the same game, without a part in it.
 type stands struct {
 	bodies
-	view struct{ Bodies map[api.MemberID]*Body }
+	view struct{ Bodies map[api.MemberID]*Body } `cbor:"-"`
 }
 
 func (g *stands) Shared() api.View {

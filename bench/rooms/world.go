@@ -30,7 +30,7 @@ func (b *Body) At() (x, y float64) { return b.X, b.Y }
 
 // bodies is a game in which everybody moves all the time. Players aim with each input; bots turn now and then.
 type bodies struct {
-	bots int
+	bots int                    `cbor:"-"`
 	all  map[api.MemberID]*Body // bots have the lowest numbers
 }
 
@@ -89,11 +89,11 @@ func (g *bodies) Tick(r api.Room, _ time.Duration) {
 type (
 	crowd struct {
 		bodies
-		view struct{ Bodies map[api.MemberID]*Body }
+		view struct{ Bodies map[api.MemberID]*Body } `cbor:"-"`
 	}
 	packedCrowd struct {
 		bodies
-		buf []byte
+		buf []byte `cbor:"-"`
 	}
 )
 
@@ -117,11 +117,11 @@ type (
 		bodies
 		view struct {
 			Bodies api.Near[api.MemberID, *Body]
-		}
+		} `cbor:"-"`
 	}
 	packedShooter struct {
 		bodies
-		buf []byte
+		buf []byte `cbor:"-"`
 	}
 )
 
@@ -168,8 +168,8 @@ func (b *Body) pack(to []byte, id api.MemberID) []byte {
 // hands is a room in which each member sees a number of its own. At each tick one of them changes.
 type hands struct {
 	state struct{ Hand api.Own[int] }
-	order []api.MemberID
-	turn  int
+	order []api.MemberID `cbor:"-"`
+	turn  int            `cbor:"-"`
 }
 
 func (g *hands) State() any       { return &g.state }

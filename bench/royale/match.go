@@ -19,10 +19,10 @@ const (
 
 type match struct {
 	rooms.Base
-	mode
+	mode `cbor:"-"`
 	s    State
-	size float64          // of the map's sides
-	grid map[[2]int][]int // things by cell
+	size float64          `cbor:"-"` // of the map's sides
+	grid map[[2]int][]int `cbor:"-"` // things by cell
 }
 
 func (g *match) State() any { return &g.s }

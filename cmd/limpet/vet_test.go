@@ -21,12 +21,16 @@ type bank struct {
 
 func (b *bank) State() any { return b }
 
+type misnamedBank struct{ bank }
+
+func (*misnamedBank) OnStart(rooms.Room, rooms.Start) {}
+
 func TestVetPrintsTheWarningsOfAHost(t *testing.T) {
-	handler, only := func() rooms.Handler { return &bank{} }, &bank{}
+	handler := func() rooms.Handler { return &bank{} }
 	var out, said bytes.Buffer
 	host.OfflineCommand("game", []string{"describe"}, &out, &said,
 		rooms.Kind{Name: "plain", New: handler},
-		rooms.Kind{Name: "bank", New: func() rooms.Handler { return only }})
+		rooms.Kind{Name: "bank", New: func() rooms.Handler { return &misnamedBank{} }})
 	var d schema.Program
 	if err := json.Unmarshal(out.Bytes(), &d); err != nil {
 		t.Fatal(err, &said)

@@ -12,9 +12,9 @@ type pool struct {
 	rooms.Base
 	state State
 
-	listed  listing // the values last written to the labels
-	labeled bool
-	pairs   []*Player // scratch space for separate
+	listed  listing   `cbor:"-"` // the values last written to the labels
+	labeled bool      `cbor:"-"`
+	pairs   []*Player `cbor:"-"` // scratch space for separate
 }
 
 func newPool() *pool {

@@ -37,7 +37,7 @@ type Top struct {
 // nothing is stored. A reading that has not ended within retryInterval starts again.
 type front struct {
 	rooms.Base
-	board *Board
+	board *Board `cbor:"-"`
 	state struct {
 		Top       Top
 		Size      int       // Board.topSize at the last refresh
@@ -45,7 +45,7 @@ type front struct {
 		NotBefore time.Time // of the next refresh
 		Jobs      []*job    // oldest first
 	}
-	//limpet:ignore a room that has lost it starts a new reading
+	// A room that has lost it starts a new reading.
 	reading struct {
 		began int64 // Unix milliseconds
 		jobs  int   // the first so many are in it

@@ -15,14 +15,14 @@ import (
 // shard is the handler of a room that keeps some users' entries, in all seasons.
 type shard struct {
 	rooms.Base
-	board *Board
+	board *Board `cbor:"-"`
 	state struct {
 		Layout  string // with which the first score was stored
 		Scores  scores
 		Deleted []uint64 // fingerprints of deleted users, sorted
 	}
-	number int
-	index  index
+	number int   `cbor:"-"`
+	index  index `cbor:"-"`
 	// hasReported is set if a topChanged was sent since the last probes.Watch. Losing it costs one more of those, and saving
 	// it would make a probe a write.
 	hasReported bool `cbor:"-"`

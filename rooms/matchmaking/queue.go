@@ -22,13 +22,13 @@ const (
 // queue is the handler of a queue.
 type queue struct {
 	rooms.Base
-	match     string
-	rules     matching.Rules
-	partyWait time.Duration
+	match     string         `cbor:"-"`
+	rules     matching.Rules `cbor:"-"`
+	partyWait time.Duration  `cbor:"-"`
 	state     queueState
 
-	users   map[string]rooms.MemberID   // index of the members that have a user
-	parties map[string][]rooms.MemberID // index of the tickets that have a party
+	users   map[string]rooms.MemberID   `cbor:"-"` // index of the members that have a user
+	parties map[string][]rooms.MemberID `cbor:"-"` // index of the tickets that have a party
 }
 
 // queueState is saved, and shared with the players.

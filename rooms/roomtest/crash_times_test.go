@@ -64,8 +64,8 @@ func (*recoveringStopwatch) Recovered(rooms.Room, time.Duration) {}
 
 type tickingRecoverer struct {
 	tickingStopwatch
-	down  time.Duration
-	ticks int // before Recovered
+	down  time.Duration `cbor:"-"`
+	ticks int           `cbor:"-"` // before Recovered
 }
 
 func (s *tickingRecoverer) Recovered(_ rooms.Room, down time.Duration) {

@@ -16,10 +16,10 @@ import (
 // derby is a match of two halves, at whose end it panics.
 type derby struct {
 	rooms.Base
-	half   time.Duration
-	warmUp time.Duration // if not 0, it has this and one half, under one timer's name
-	byTick bool          // it sets no timer
-	rounds int           // if not 0, it has these instead of halves, and panics on an input after them
+	half   time.Duration `cbor:"-"`
+	warmUp time.Duration `cbor:"-"` // if not 0, it has this and one half, under one timer's name
+	byTick bool          `cbor:"-"` // it sets no timer
+	rounds int           `cbor:"-"` // if not 0, it has these instead of halves, and panics on an input after them
 	state  struct {
 		Ends   time.Time
 		Played int

@@ -1,6 +1,7 @@
 package roomtest_test
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -22,10 +23,9 @@ type (
 // blitz is a game of turns with a clock. Its trait is a bug, or something that only looks like one.
 type blitz struct {
 	rooms.Base
-	trait  string
-	streak int
-	hasty  bool `cbor:"-"`
-	state  struct {
+	trait string `cbor:"-"`
+	hasty bool   `cbor:"-"`
+	state struct {
 		Turn, Loser                    rooms.MemberID
 		Ends                           time.Time
 		Abandoned                      bool
@@ -80,9 +80,7 @@ func (g *blitz) punch(r rooms.Room, m rooms.Member, _ Punch) error {
 	if m.ID() != g.state.Turn || g.state.Loser != 0 {
 		return rooms.Refuse("not your turn")
 	}
-	switch g.streak++; g.trait {
-	case "forgets":
-		g.state.Points += g.streak
+	switch g.trait {
 	case "throttles":
 		if g.hasty = !g.hasty; !g.hasty {
 			return rooms.Refuse("too fast")
@@ -158,7 +156,7 @@ func TestFuzzFindsFailoversThatDecideGames(t *testing.T) {
 }
 
 func TestFuzzComparesCrashes(t *testing.T) {
-	traits := map[string]string{"forgets": "crash blitz State.Points", "deals again": "crash blitz State.Secret", "pauses": ""}
+	traits := map[string]string{"deals again": "crash blitz State.Secret", "pauses": ""}
 	if !testing.Short() {
 		for _, harmless := range []string{"announces", "throttles", "ranges", "rewards speed"} {
 			traits[harmless] = ""
@@ -229,7 +227,7 @@ func TestFuzzFindingsFailUnlessIgnored(t *testing.T) {
 // ledgerRoom appends each input to a list, within its limits.
 type ledgerRoom struct {
 	rooms.Base
-	line  string        `cbor:"-"`
+	line  []byte        `cbor:"-"`
 	limit int           `cbor:"-"`
 	pause time.Duration `cbor:"-"`
 	Lines []string
@@ -240,14 +238,14 @@ func (g *ledgerRoom) State() any { return g }
 
 func (g *ledgerRoom) Input(r rooms.Room, _ rooms.Member, _ []byte) {
 	if len(g.Lines) < g.limit && !r.Now().Before(g.Next) {
-		g.Lines, g.Next = append(g.Lines, g.line), r.Now().Add(g.pause)
+		g.Lines, g.Next = append(g.Lines, string(g.line)), r.Now().Add(g.pause)
 	}
 }
 
 func TestFuzzTellsCapsFromGrowth(t *testing.T) {
 	game := func(lineBytes, limit int, pause time.Duration) roomtest.Game {
 		return roomtest.Game{Kinds: []rooms.Kind{methods.Routed(rooms.Kind{Name: "log", New: func() rooms.Handler {
-			return &ledgerRoom{line: strings.Repeat("x", lineBytes), limit: limit, pause: pause}
+			return &ledgerRoom{line: bytes.Repeat([]byte("x"), lineBytes), limit: limit, pause: pause}
 		}})}}
 	}
 	const flood = "ann join log\nann flood-input log x"

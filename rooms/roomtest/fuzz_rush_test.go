@@ -15,7 +15,7 @@ import (
 // seating runs a function for each join.
 type seating struct {
 	rooms.Base
-	joined func(rooms.Room, rooms.Member) error
+	joined func(rooms.Room, rooms.Member) error `cbor:"-"`
 }
 
 func (s *seating) Join(r rooms.Room, m rooms.Member, _ []byte) error { return s.joined(r, m) }
@@ -71,7 +71,7 @@ type (
 // archery has a large map. Its match needs 30 players, and its arrows fly for five ticks.
 type archery struct {
 	rooms.Base
-	careless bool
+	careless bool `cbor:"-"`
 	state    struct {
 		Map    string
 		Begun  bool

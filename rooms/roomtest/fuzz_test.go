@@ -31,21 +31,27 @@ type (
 // auction is a correct game, unless it has a bug.
 type auction struct {
 	rooms.Base
-	bug     string
-	release chan struct{}
+	bug     string        `cbor:"-"`
+	release chan struct{} `cbor:"-"`
 	state   struct {
 		Gold    map[rooms.MemberID]int
 		Lots    map[rooms.ResponseID]int
 		Notes   []string
 		Sold    int
 		Average float64
-		Hidden  int `json:"-"`
+		Hidden  forgetful
 		Watcher rooms.ResponseID
 		Paused  bool
 	}
 }
 
 func (g *auction) State() any { return &g.state }
+
+// forgetful has a marshaler that drops its value.
+type forgetful int
+
+func (forgetful) MarshalBinary() ([]byte, error) { return []byte{0}, nil }
+func (*forgetful) UnmarshalBinary([]byte) error  { return nil }
 
 func (g *auction) Join(_ rooms.Room, m rooms.Member, _ []byte) error {
 	g.state.Gold[m.ID()] = 10

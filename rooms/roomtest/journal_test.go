@@ -16,7 +16,7 @@ import (
 // market sells each input to whoever sent it, once that is safe.
 type market struct {
 	book  struct{ Sold []string }
-	stray func() string
+	stray func() string `cbor:"-"`
 }
 
 func (k *market) State() any                                   { return &k.book }
@@ -102,7 +102,7 @@ func TestJournalNeedsNoDeterministicHandler(t *testing.T) {
 type till struct {
 	rooms.Base
 	sold int
-	also func(rooms.Room)
+	also func(rooms.Room) `cbor:"-"`
 }
 
 func (k *till) State() any               { return &k.sold }

@@ -11,7 +11,7 @@ import (
 // county is a game with many rows, of which a request changes one.
 type county struct {
 	rooms.Base
-	look  func(*county) // in Shared
+	look  func(*county) `cbor:"-"` // in Shared
 	state struct{ Fields map[int]*countyField }
 }
 

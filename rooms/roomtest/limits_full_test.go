@@ -1,6 +1,7 @@
 package roomtest_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -42,7 +43,9 @@ func TestEmptyStateThatCanOutgrowTheLimitIsAWarning(t *testing.T) {
 		"only colors":       {canvas{Colors: make([]byte, pixels), cache: make([]int64, pixels)}, everySecond, 0},
 		"never saved":       {canvas{Colors: make([]byte, pixels), Owners: make([]uint32, pixels)}, rooms.None(), 0},
 	} {
-		kind := rooms.Kind{Name: "canvas", Durability: c.durability, New: func() rooms.Handler { return &holder{state: new(c.state)} }}
+		kind := rooms.Kind{Name: "canvas", Durability: c.durability, New: func() rooms.Handler {
+			return &holder{state: &canvas{slices.Clone(c.state.Colors), slices.Clone(c.state.Owners), c.state.cache}}
+		}}
 		wantSizeWarnings(t, name, record(t, func(t roomtest.T) { roomtest.New(t, kind).Join("ann", nil) }), c.want)
 	}
 }
@@ -61,7 +64,7 @@ type (
 // sparseCanvas has only the pixels that were painted.
 type sparseCanvas struct {
 	rooms.Base
-	side, most int
+	side, most int `cbor:"-"`
 	state      struct{ Pixels map[int]Pixel }
 }
 

@@ -50,7 +50,7 @@ type (
 
 type mural struct {
 	rooms.Base
-	looks int
+	looks int `cbor:"-"`
 	state struct {
 		Strokes []Stroke
 		Order   []int

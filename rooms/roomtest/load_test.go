@@ -23,7 +23,7 @@ type vineyardState struct {
 type vineyard struct {
 	rooms.Base
 	state vineyardState
-	calls []string
+	calls []string `cbor:"-"`
 }
 
 func (o *vineyard) State() any { return &o.state }

@@ -138,7 +138,7 @@ func (f *fakeT) Fatalf(s string, a ...any) { f.Errorf(s, a...); panic(f) }
 
 // lossy has a state that does not come back as it was.
 type lossy struct {
-	tally
+	tally `cbor:"-"`
 	state struct{ Next any }
 }
 
@@ -150,7 +150,7 @@ func (l *lossy) Input(rooms.Room, rooms.Member, []byte) { l.state.Next = func() 
 
 // hidden has a state of which nothing would be saved.
 type hidden struct {
-	tally
+	tally `cbor:"-"`
 	state struct{ sum int }
 }
 
@@ -158,7 +158,7 @@ func (h *hidden) State() any { return &h.state }
 
 // pawns hides a part of its state deep within.
 type pawns struct {
-	tally
+	tally `cbor:"-"`
 	state struct{ Sides map[string][]pawn }
 }
 
@@ -172,7 +172,7 @@ func (p *pawns) Input(rooms.Room, rooms.Member, []byte) {
 
 // keeper keeps members, which are valid only during a call.
 type keeper struct {
-	tally
+	tally `cbor:"-"`
 	state struct{ Turn struct{ Of rooms.Member } }
 }
 

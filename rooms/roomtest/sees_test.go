@@ -14,7 +14,7 @@ import (
 // cards is a kind whose players draw cards, and play them to a pile that all see.
 type cards struct {
 	state cardState
-	look  func(*cards) // what Shared does beside looking
+	look  func(*cards) `cbor:"-"` // what Shared does beside looking
 }
 
 type cardState struct {
@@ -141,8 +141,8 @@ func TestShownStateIsJudged(t *testing.T) {
 // show is a handler whose state is what it shows.
 type show struct {
 	view any
-	room rooms.Room
-	look func(rooms.Room)
+	room rooms.Room       `cbor:"-"`
+	look func(rooms.Room) `cbor:"-"`
 }
 
 func showKind(view func() any, look func(rooms.Room)) rooms.Kind {

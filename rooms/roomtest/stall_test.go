@@ -87,8 +87,8 @@ func TestTicksAreLateAfterASlowCall(t *testing.T) {
 // found is a room that players find.
 type found struct {
 	diary
-	name   string
-	labels map[string]string
+	name   string            `cbor:"-"`
+	labels map[string]string `cbor:"-"`
 }
 
 func (f *found) Start(r rooms.Room, why rooms.Start) { f.name, f.labels = r.Name(), r.Labels() }

@@ -15,7 +15,7 @@ type tally struct {
 		Sum    int
 		Scores map[rooms.MemberID]int
 	}
-	ticks int
+	ticks int `cbor:"-"`
 }
 
 func tallyKind() rooms.Kind {

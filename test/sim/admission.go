@@ -70,7 +70,7 @@ func admitPatron(ctx context.Context, a rooms.Applicant) ([]byte, error) {
 
 // club keeps the result of Admit, and responds with it to a request. An input leads its sender to the other club.
 type club struct {
-	w     *admission
+	w     *admission `cbor:"-"`
 	state struct{ Results map[rooms.MemberID]string }
 }
 

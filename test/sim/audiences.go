@@ -34,7 +34,7 @@ type utterance struct {
 type salon struct {
 	rooms.Base
 	counts      map[string]int // by user
-	syncPadding int
+	syncPadding int            `cbor:"-"`
 }
 
 func (h *salon) State() any { return &h.counts }

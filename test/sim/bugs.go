@@ -20,7 +20,7 @@ import (
 // Every answer is those counts.
 type errand struct {
 	rooms.Base
-	w      *bugs
+	w      *bugs `cbor:"-"`
 	counts map[string]int
 }
 

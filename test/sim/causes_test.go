@@ -16,8 +16,8 @@ import (
 // plodder is a room whose ticks can be made to lag or panic, and that panics on any input.
 type plodder struct {
 	rooms.Base
-	tickTakes *atomic.Int64
-	tickHangs *atomic.Bool
+	tickTakes *atomic.Int64 `cbor:"-"`
+	tickHangs *atomic.Bool  `cbor:"-"`
 	ticks     int
 }
 

@@ -124,7 +124,7 @@ type dockState[Crate any] struct {
 // dock is the game's handler.
 type dock[Crate any] struct {
 	rooms.Base
-	customs *customs
+	customs *customs `cbor:"-"`
 	state   dockState[Crate]
 }
 

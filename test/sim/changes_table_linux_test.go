@@ -138,7 +138,7 @@ type steadyCrate struct {
 // livelyDock also ticks, and shares a state.
 type livelyDock struct {
 	*dock[steadyCrate]
-	shown struct{ Open bool }
+	shown struct{ Open bool } `cbor:"-"`
 }
 
 func (*livelyDock) Tick(rooms.Room, time.Duration) {}

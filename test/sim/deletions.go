@@ -31,7 +31,7 @@ func newDeletions(s *simulation, r random) workload {
 // estate is the handler of users' lockers, and of the census.
 type estate struct {
 	rooms.Base
-	w     *deletions
+	w     *deletions `cbor:"-"`
 	state struct {
 		Secret    string
 		Users     map[string]bool // in the census

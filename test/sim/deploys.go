@@ -32,7 +32,7 @@ type remittance struct {
 // contents, and have other delays.
 type payer struct {
 	rooms.Base
-	build   int
+	build   int `cbor:"-"`
 	replies map[string]int
 }
 
@@ -73,7 +73,7 @@ func (p *payer) replied(_ rooms.Room, _ string, m remittance, _ string, err erro
 // payee is a journaled room that counts payments. One build defers its replies.
 type payee struct {
 	rooms.Base
-	build    int
+	build    int `cbor:"-"`
 	received map[string]int
 }
 

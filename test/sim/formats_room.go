@@ -26,9 +26,9 @@ type shipment struct{ ID, To string }
 // wharf is a room that exchanges items with others, in messages, replies and transfers.
 type wharf struct {
 	rooms.Base
-	w       *changedFormats
-	process *process
-	format  wharfFormat
+	w       *changedFormats `cbor:"-"`
+	process *process        `cbor:"-"`
+	format  wharfFormat     `cbor:"-"`
 	books   wharfBooks
 }
 

@@ -37,7 +37,7 @@ type (
 // coffer is the handler of all of the workload's rooms.
 type coffer struct {
 	rooms.Base
-	w     *globals
+	w     *globals `cbor:"-"`
 	state struct {
 		Calls, Received map[string]int
 		Outcomes        map[string]string

@@ -29,8 +29,8 @@ const auditoriumTickRate = 10
 // auditorium counts cheers. It panics on a rude one after it has counted that.
 type auditorium struct {
 	rooms.Base
-	w       *hecklers
-	process *process
+	w       *hecklers `cbor:"-"`
+	process *process  `cbor:"-"`
 	cheers  int
 }
 

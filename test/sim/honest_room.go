@@ -14,7 +14,7 @@ const bakeryRoom = "bakery/main"
 // village is the room of the workload honest. Its players walk, and send orders to the bakery.
 type village struct {
 	rooms.Base
-	w     *honestDay
+	w     *honestDay `cbor:"-"`
 	state struct {
 		Ticks int
 		Steps map[string]int `share:"-"` // by user

@@ -37,10 +37,10 @@ type crateState struct {
 // crate is a room with items.
 type crate struct {
 	rooms.Base
-	s     *simulation
+	s     *simulation `cbor:"-"`
 	state crateState
-	index []string // of the items; derived in Start
-	frail bool     // Start also fails on a cursed state
+	index []string `cbor:"-"` // of the items; derived in Start
+	frail bool     `cbor:"-"` // Start also fails on a cursed state
 }
 
 func (c *crate) State() any { return &c.state }

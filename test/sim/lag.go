@@ -31,8 +31,8 @@ const (
 // it reads, so that players notice a replay that reads something else. A request also returns its sender's RTT.
 type duel struct {
 	rooms.Base
-	s     *simulation
-	view  struct{ Now time.Time }
+	s     *simulation             `cbor:"-"`
+	view  struct{ Now time.Time } `cbor:"-"`
 	state struct {
 		Hash uint64
 		Past rooms.History[int]

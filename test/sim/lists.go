@@ -29,7 +29,7 @@ func (s sign) labels() map[string]string {
 // booth is a room whose commands are signs. It responds with a number that is unique to its handler.
 type booth struct {
 	rooms.Base
-	instance int64
+	instance int64 `cbor:"-"`
 	revision int
 }
 

@@ -29,7 +29,7 @@ type parlorSettings struct {
 // parlor is a room that a player creates. Any input takes all members and spectators to a rematch.
 type parlor struct {
 	rooms.Base
-	w     *lobbies
+	w     *lobbies `cbor:"-"`
 	state struct {
 		Settings parlorSettings
 		Joined   []string

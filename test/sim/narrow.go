@@ -32,7 +32,7 @@ type pasture struct {
 
 type pastureView struct {
 	Tick int
-	Rows []string
+	Rows []string `cbor:"-" share:"all"`
 }
 
 func (p *pasture) State() any         { return &p.view.Tick }

@@ -33,7 +33,7 @@ const bugInStart = "a bug in Start"
 // shop is a room with all three kinds of unfinished work: an alarm, a task and messages.
 type shop struct {
 	rooms.Base
-	w     *operator
+	w     *operator `cbor:"-"`
 	state shopState
 }
 

@@ -19,9 +19,9 @@ type fuse struct {
 		Command string
 		Count   int
 	}
-	w       *panics
-	process *process
-	started time.Time
+	w       *panics   `cbor:"-"`
+	process *process  `cbor:"-"`
+	started time.Time `cbor:"-"`
 }
 
 func (f *fuse) State() any { return &f.state }

@@ -75,12 +75,12 @@ type sentry struct {
 	rooms.Base
 	applied map[string]int // the number of each user's inputs
 
-	w       *presence
-	process *process
-	room    string
-	started time.Time // zero in a new room
-	judged  bool
-	ticked  time.Time // when its first Tick was judged
+	w       *presence `cbor:"-"`
+	process *process  `cbor:"-"`
+	room    string    `cbor:"-"`
+	started time.Time `cbor:"-"` // zero in a new room
+	judged  bool      `cbor:"-"`
+	ticked  time.Time `cbor:"-"` // when its first Tick was judged
 }
 
 type tickingSentry struct{ *sentry }

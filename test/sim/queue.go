@@ -22,7 +22,7 @@ const boutTeamSize = 2
 // bout is a match that remembers everyone who has played in it, and asks for a replacement for some who leave.
 type bout struct {
 	rooms.Base
-	started func(room string)
+	started func(room string) `cbor:"-"`
 	state   struct {
 		Queue  string
 		Played map[rooms.MemberID]int // the team

@@ -23,7 +23,7 @@ var padding = mustJSON(strings.Repeat(" ", 24<<10))
 // register is a journaled room that appends values to a log, and answers with the log's new length.
 type register struct {
 	log  []int
-	view struct{ Length int }
+	view struct{ Length int } `cbor:"-"`
 }
 
 func (g *register) State() any { return &g.log }

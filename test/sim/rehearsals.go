@@ -51,8 +51,8 @@ const (
 type vault[S any] struct {
 	rooms.Base
 	state   S
-	deposit func(*S) []byte
-	onStart func()
+	deposit func(*S) []byte `cbor:"-"`
+	onStart func()          `cbor:"-"`
 }
 
 func (v *vault[S]) State() any                    { return &v.state }

@@ -17,8 +17,8 @@ import (
 type purse[S any] struct {
 	rooms.Base
 	state    S
-	coins    func(*S) *int
-	announce bool
+	coins    func(*S) *int `cbor:"-"`
+	announce bool          `cbor:"-"`
 }
 
 func (p *purse[S]) State() any { return &p.state }

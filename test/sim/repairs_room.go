@@ -36,7 +36,7 @@ type stallState struct {
 // marketStall is a user's room that trades by offers, like the profile of the world template.
 type marketStall struct {
 	rooms.Base
-	host  *process
+	host  *process `cbor:"-"`
 	state stallState
 }
 

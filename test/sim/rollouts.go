@@ -16,7 +16,7 @@ import (
 // postbox is a room that counts its commands, and sends a message for each.
 type postbox struct {
 	rooms.Base
-	release release
+	release release `cbor:"-"`
 	posted  int
 }
 

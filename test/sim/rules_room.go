@@ -77,10 +77,10 @@ type marketPayment struct {
 // market is a journaled room. All that leaves it has the decision on which it depends.
 type market struct {
 	rooms.Base
-	w         *changedRules
-	rules     marketRules
+	w         *changedRules `cbor:"-"`
+	rules     marketRules   `cbor:"-"`
 	books     marketBooks
-	decisions int // like books.Decisions, but rebuilt by Start
+	decisions int `cbor:"-"` // like books.Decisions, but rebuilt by Start
 }
 
 func (s *market) State() any { return &s.books }

@@ -16,7 +16,7 @@ import (
 // return the number of replies and task results that it has had.
 type library struct {
 	rooms.Base
-	broken *atomic.Bool // rooms whose names begin with "broken" then panic in Reply and Start
+	broken *atomic.Bool `cbor:"-"` // rooms whose names begin with "broken" then panic in Reply and Start
 	state  struct {
 		Outcomes int
 		Ballast  []byte

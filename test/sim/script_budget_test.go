@@ -10,7 +10,7 @@ import (
 // plaza is one of two rooms that send each other a message in every tick. An input transfers its sender to the other one.
 type plaza struct {
 	rooms.Base
-	heard, transferred chan<- struct{}
+	heard, transferred chan<- struct{} `cbor:"-"`
 	messages           int
 }
 

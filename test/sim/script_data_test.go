@@ -172,7 +172,7 @@ func TestScriptedImportRepairsBrokenRoom(t *testing.T) {
 // depot has a task, an alarm and a transfer on the way when its label is imported. The label "hang" blocks its Start.
 type depot struct {
 	rooms.Base
-	release <-chan struct{}
+	release <-chan struct{} `cbor:"-"`
 	state   struct {
 		Label string
 		Done  []string

@@ -120,7 +120,7 @@ func TestScriptedUnarchivedRoomGetsItsDeferredReply(t *testing.T) {
 type asker struct {
 	rooms.Base
 	waiting rooms.ResponseID
-	replies *atomic.Int32
+	replies *atomic.Int32 `cbor:"-"`
 }
 
 func (a *asker) State() any                                     { return &a.waiting }
@@ -141,7 +141,7 @@ func (a *asker) Command(r rooms.Room, data []byte) ([]byte, error) {
 // hangsOnArrival blocks in Start after a migration.
 type hangsOnArrival struct {
 	desk
-	release <-chan struct{}
+	release <-chan struct{} `cbor:"-"`
 }
 
 func (h *hangsOnArrival) Start(_ rooms.Room, s rooms.Start) {

@@ -15,7 +15,7 @@ import (
 type greeter struct {
 	rooms.Base
 	joins  int
-	onJoin func()
+	onJoin func() `cbor:"-"`
 }
 
 func (g *greeter) State() any { return &g.joins }

@@ -74,7 +74,7 @@ func TestScriptedOversizedBody(t *testing.T) {
 // chests is a room that shows each member a large private state.
 type chests struct {
 	rooms.Base
-	view struct{ Chest rooms.Own[[]byte] }
+	view struct{ Chest rooms.Own[[]byte] } `cbor:"-"`
 }
 
 var chest = make([]byte, 120<<10)

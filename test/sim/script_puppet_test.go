@@ -32,7 +32,7 @@ type cues map[string]func(cue)
 
 // puppet is a room whose behavior a script supplies. Its state is a list of notes, which the command "notes" returns.
 type puppet struct {
-	cues  cues
+	cues  cues `cbor:"-"`
 	state struct{ Notes []string }
 }
 

@@ -17,7 +17,7 @@ type diary struct {
 		Entries []string
 		Count   int
 	}
-	busy chan<- struct{}
+	busy chan<- struct{} `cbor:"-"`
 }
 
 func (d *diary) State() any         { return &d.state }

@@ -18,7 +18,7 @@ import (
 // piggyBank counts requests and messages. A request "onward" transfers its sender to a new room.
 type piggyBank struct {
 	rooms.Base
-	created func(room string)
+	created func(room string) `cbor:"-"`
 	state   struct{ Coins, Failed, Transferred int }
 }
 

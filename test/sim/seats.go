@@ -14,7 +14,7 @@ import (
 // cabin is a room that does what the join data asks for: "hide" from matchmaking, or send the player "onward".
 type cabin struct {
 	rooms.Base
-	w     *seats
+	w     *seats `cbor:"-"`
 	joins int
 }
 

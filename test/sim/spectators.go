@@ -34,9 +34,9 @@ func showText(step int) string { return strings.Repeat(fmt.Sprint(step, " "), 60
 // show is a room that locks itself behind its one player. It announces each step, and closes on any command.
 type show struct {
 	rooms.Base
-	w    *spectators
+	w    *spectators `cbor:"-"`
 	step int
-	view showView
+	view showView `cbor:"-"`
 }
 
 func (g *show) State() any         { return &g.step }

@@ -81,9 +81,9 @@ type table struct {
 		Ledger []int // long at times, so that checkpoints cache its rows
 		Sum    int   // of Ledger
 	}
-	failf    func(subject, format string, args ...any)
-	tickTime time.Duration
-	blinks   bool // at some steps Shared fails, and members keep the state before
+	failf    func(subject, format string, args ...any) `cbor:"-"`
+	tickTime time.Duration                             `cbor:"-"`
+	blinks   bool                                      `cbor:"-"` // at some steps Shared fails, and members keep the state before
 }
 
 func newTable(s *simulation, noise, ledger int, tickTime time.Duration, blinks bool) *table {

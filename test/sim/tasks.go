@@ -20,7 +20,7 @@ type job struct {
 		Done   map[string]int
 		Closed bool
 	}
-	stopped *sync.Map // the closed rooms for which Stop was called
+	stopped *sync.Map `cbor:"-"` // the closed rooms for which Stop was called
 }
 
 // usedLabel tells a room from a later, empty one that a delayed request has created under its name.

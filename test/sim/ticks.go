@@ -27,7 +27,7 @@ type chainLink struct {
 // members have heard of, their chains break. It always has a task that has not succeeded.
 type chain struct {
 	hash   uint64
-	ticked func(room string)
+	ticked func(room string) `cbor:"-"`
 }
 
 func (c *chain) State() any { return &c.hash }

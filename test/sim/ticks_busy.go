@@ -28,14 +28,14 @@ type meleeScore struct {
 // melee is a journaled room that gets so many inputs that it records them once per tick.
 type melee struct {
 	rooms.Base
-	s     *simulation
+	s     *simulation `cbor:"-"`
 	state struct {
 		Blows map[string]int
 		Shown bool
 	}
 
-	steps    int
-	lastStep time.Time
+	steps    int       `cbor:"-"`
+	lastStep time.Time `cbor:"-"`
 }
 
 type meleeBlow struct {

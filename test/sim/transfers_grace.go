@@ -18,7 +18,9 @@ const (
 )
 
 // porchRoom is a zone that keeps and shares no state.
-type porchRoom struct{ methods.Handler }
+type porchRoom struct {
+	methods.Handler `cbor:"-"`
+}
 
 func (porchRoom) State() any { return new(struct{}) }
 

@@ -41,7 +41,7 @@ const matchKind = "match"
 // zone is a room of the ring, or a match.
 type zone struct {
 	view     zoneView
-	tickTime time.Duration // how long a tick keeps the room busy, so that events queue up behind it
+	tickTime time.Duration `cbor:"-"` // how long a tick keeps the room busy, so that events queue up behind it
 }
 
 func (z *zone) State() any { return &z.view }

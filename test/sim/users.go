@@ -36,7 +36,7 @@ func newUserRooms(s *simulation, r random) workload {
 // home is a user's room. Each request has the number of a visit, and its response is how many visits the room knows.
 type home struct {
 	rooms.Base
-	s     *simulation
+	s     *simulation `cbor:"-"`
 	state struct{ Latest, Visits int }
 }
 
@@ -69,7 +69,7 @@ func (*home) Receive(rooms.Room, rooms.Message) ([]byte, error) { return nil, ni
 // yard leads a member to the room of the user that its input names. For a command, it sends that room a message.
 type yard struct {
 	rooms.Base
-	s     *simulation
+	s     *simulation `cbor:"-"`
 	state struct{ Sent int }
 }
 

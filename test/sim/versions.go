@@ -26,9 +26,9 @@ func (s savings) convert(from, to uint32) savings {
 // strongbox is a room that earns a coin for each command, and responds with its coins.
 type strongbox struct {
 	rooms.Base
-	version  uint32
+	version  uint32 `cbor:"-"`
 	state    savings
-	upgraded func()
+	upgraded func() `cbor:"-"`
 }
 
 func (b *strongbox) State() any { return &b.state }

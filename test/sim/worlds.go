@@ -13,8 +13,8 @@ import (
 // world is a room that ticks, and sends a message in each tick if it has a target.
 type world struct {
 	rooms.Base
-	w      *worlds
-	target string
+	w      *worlds `cbor:"-"`
+	target string  `cbor:"-"`
 	state  struct{ Ticks int }
 }
 

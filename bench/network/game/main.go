@@ -69,7 +69,7 @@ func (g *turns) move(_ rooms.Room, m rooms.Member, in Move) error {
 // field ticks 20 times per second.
 type field struct {
 	turns
-	animals, terrainKB int
+	animals, terrainKB int `cbor:"-"`
 }
 
 func (g *field) Start(r rooms.Room, _ rooms.Start) {

@@ -21,14 +21,26 @@ const (
 	ReadsText                      // UnmarshalText
 )
 
-var interfaces = map[reflect.Type]Methods{
-	reflect.TypeFor[json.Marshaler]():           WritesJSON,
-	reflect.TypeFor[jsonv2.MarshalerTo]():       WritesJSON,
-	reflect.TypeFor[json.Unmarshaler]():         ReadsJSON,
-	reflect.TypeFor[jsonv2.UnmarshalerFrom]():   ReadsJSON,
-	reflect.TypeFor[encoding.TextMarshaler]():   WritesText,
-	reflect.TypeFor[encoding.TextAppender]():    WritesText,
-	reflect.TypeFor[encoding.TextUnmarshaler](): ReadsText,
+var methods = []struct {
+	name  string
+	iface reflect.Type
+	is    Methods
+}{
+	{"MarshalJSON", reflect.TypeFor[json.Marshaler](), WritesJSON},
+	{"MarshalJSONTo", reflect.TypeFor[jsonv2.MarshalerTo](), WritesJSON},
+	{"UnmarshalJSON", reflect.TypeFor[json.Unmarshaler](), ReadsJSON},
+	{"UnmarshalJSONFrom", reflect.TypeFor[jsonv2.UnmarshalerFrom](), ReadsJSON},
+	{"MarshalText", reflect.TypeFor[encoding.TextMarshaler](), WritesText},
+	{"AppendText", reflect.TypeFor[encoding.TextAppender](), WritesText},
+	{"UnmarshalText", reflect.TypeFor[encoding.TextUnmarshaler](), ReadsText},
+}
+
+// MethodNames returns the names of all Methods, for a check that has only the source code.
+func MethodNames() (names []string) {
+	for _, m := range methods {
+		names = append(names, m.name)
+	}
+	return names
 }
 
 // Has reports whether m has any of the given methods.
@@ -51,9 +63,9 @@ func methodSet(t reflect.Type) (m Methods) {
 	if t.Kind() == reflect.Interface || Indirect(t) == reflect.TypeFor[json.Number]() {
 		return 0
 	}
-	for i, method := range interfaces {
-		if t.Implements(i) {
-			m |= method
+	for _, method := range methods {
+		if t.Implements(method.iface) {
+			m |= method.is
 		}
 	}
 	return m

@@ -72,6 +72,7 @@ func cutWord(s string) (word, rest string) {
 // read, so that follows github.com/fxamacker/cbor, and never a new option of package json.
 type SavedTag struct {
 	Skip     bool // the field may be lost
+	NotJSON  bool // its only tag is json:"-", which does not keep it from being saved
 	Given    bool // there is such a tag
 	Name     string
 	Omit     bool // its zero value may be omitted
@@ -84,7 +85,7 @@ func SavedTagOf(f reflect.StructField) SavedTag {
 	own := f.Tag.Get("cbor")
 	text := cmp.Or(own, f.Tag.Get("json"))
 	if text == "-" {
-		return SavedTag{Skip: true}
+		return SavedTag{Skip: own != "", NotJSON: own == ""}
 	}
 	words := strings.Split(text, ",")
 	has := func(option string) bool { return slices.Contains(words[1:], option) }

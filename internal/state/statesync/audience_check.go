@@ -160,12 +160,7 @@ func (f *sharedField) looksHidden() string {
 		return fmt.Sprintf("is shared whatever %v.MarshalJSON does: %s", f.view, hideOrShow)
 	}
 	for _, tag := range hidingTag.FindAllString(string(f.Tag), -1) {
-		switch {
-		case tag == unsavedTag:
-		case tag == `json:"-"` && f.Tag.Get("cbor") == "":
-			return `has the tag json:"-", which keeps it from being saved, but not from players: ` +
-				`replace the tag with share:"-", or add share:"all" if players may see it`
-		default:
+		if tag != unsavedTag {
 			return "has the tag " + tag + ", which does not hide it from players: " + hideOrShow
 		}
 	}
@@ -191,7 +186,7 @@ func hasOwnJSON(t reflect.Type) bool {
 
 // looksPrivate returns why a field may be meant to be private, or "".
 func (f *sharedField) looksPrivate() string {
-	if f.Tag.Get("cbor") == "-" {
+	if gotype.SavedTagOf(f.StructField).Skip {
 		return "has the tag " + unsavedTag + ", which does not hide it from players"
 	}
 	for _, t := range f.types {

@@ -84,8 +84,8 @@ func checkOnce[T any](passed *sync.Map, v T, check func(T) error) error {
 	return err
 }
 
-// Check returns an error if a kind has methods that would never be called or
-// state that would never be saved. A panic in New is not reported here, but
+// Check returns an error if a kind has methods that would never be called, or
+// data that would be lost or that its rooms would share. A panic in New is not reported here, but
 // when a room starts.
 func Check(k rooms.Kind) error {
 	for _, name := range k.Names {
@@ -109,7 +109,7 @@ func Check(k rooms.Kind) error {
 		return fmt.Errorf("kind %s: TickRate is %d, but handler %T has no method Tick(rooms.Room, time.Duration)",
 			k.Name, k.TickRate, g.handler)
 	}
-	if err := errors.Join(g.checkSaved(k), checkSpectators(&k)); err != nil {
+	if err := errors.Join(g.checkSaved(k), g.checkUnshared(k), checkSpectators(&k)); err != nil {
 		return fmt.Errorf("kind %s: %w", k.Name, err)
 	}
 	return nil

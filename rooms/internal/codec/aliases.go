@@ -44,7 +44,7 @@ func refers(t reflect.Type) bool {
 		return refers(t.Elem())
 	case reflect.Struct:
 		if classOf(t) != record || isHistory(t) {
-			return false
+			return len(collectionsIn(t)) > 0
 		}
 		for f := range t.Fields() {
 			if _, _, saved := fieldOf(f, nil); saved && refers(f.Type) {
@@ -62,7 +62,8 @@ func isHistory(t reflect.Type) bool {
 
 // search collects the memory that a state refers to.
 type search struct {
-	rows, left int // limits of a collection, and of all further values
+	rows, left int  // limits of a collection, and of all further values
+	writable   bool // it collects all that a write can reach, and not only what is saved
 	regions    []region
 	entered    map[place]bool
 	routes     map[route]*route
@@ -90,13 +91,17 @@ func (r *route) String() string {
 	return (&fault{steps: steps}).path()
 }
 
+func (s *search) collect(state reflect.Value, n *node) {
+	s.entered, s.routes = map[place]bool{}, map[route]*route{}
+	s.add(state.Pointer(), 1, n.t, nil)
+	s.value(state.Elem(), n, nil)
+}
+
 func (s *search) run(state reflect.Value, n *node) (found []string) {
 	if !n.refers {
 		return nil
 	}
-	s.entered, s.routes = map[place]bool{}, map[route]*route{}
-	s.add(state.Pointer(), 1, n.t, nil)
-	s.value(state.Elem(), n, nil)
+	s.collect(state, n)
 	if len(s.regions) > sampleValues && !overlap(s.regions) {
 		return nil
 	}
@@ -190,7 +195,7 @@ func (s *search) value(v reflect.Value, n *node, at *route) {
 			s.value(v.Elem(), n.elem, at)
 		}
 	case reflect.Slice:
-		s.add(v.Pointer(), v.Len(), n.t.Elem(), at)
+		s.addCollection(v, at)
 		if n.class == list && n.elem.refers && v.Len() > 0 && s.enter(place{v.Pointer(), v.Len(), n.id}) {
 			s.list(v, n, at)
 		}
@@ -199,14 +204,31 @@ func (s *search) value(v reflect.Value, n *node, at *route) {
 			s.list(v, n, at)
 		}
 	case reflect.Map:
-		if !v.IsNil() {
-			s.add(v.Pointer(), 1, reflect.TypeFor[byte](), at)
-		}
+		s.addCollection(v, at)
 		if n.class == table && (n.key.refers || n.elem.refers) && v.Len() > 0 && s.enter(place{v.Pointer(), 0, n.id}) {
 			s.table(v, n, at)
 		}
 	case reflect.Struct:
-		s.record(v, n, at)
+		if n.class == record && !isHistory(n.t) {
+			s.record(v, n, at)
+		} else if s.writable {
+			for _, index := range collectionsIn(n.t) {
+				s.addCollection(v.FieldByIndex(index), at)
+			}
+		}
+	}
+}
+
+// addCollection adds the memory of a slice or a map.
+func (s *search) addCollection(v reflect.Value, at *route) {
+	switch {
+	case v.IsNil():
+	case v.Kind() == reflect.Map:
+		s.add(v.Pointer(), 1, reflect.TypeFor[byte](), at)
+	case s.writable: // append uses the capacity
+		s.add(v.Pointer(), v.Cap(), v.Type().Elem(), at)
+	default:
+		s.add(v.Pointer(), v.Len(), v.Type().Elem(), at)
 	}
 }
 

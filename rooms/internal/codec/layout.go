@@ -32,6 +32,7 @@ type field struct {
 	number   int64 // if numbered
 	numbered bool
 	tagged   bool
+	notJSON  bool // it is tagged json:"-", or is embedded through such a field
 	omit     bool // its zero value may be omitted
 	index    []int
 	node     *node
@@ -49,7 +50,9 @@ func layoutOf(t reflect.Type, made map[reflect.Type]*node) layout {
 	}
 	all := l.gather(t)
 	for i := range all {
-		if f := &all[i]; f.numbered {
+		f := &all[i]
+		f.notJSON = isNotJSON(t, f.index)
+		if f.numbered {
 			n, err := strconv.Atoi(f.name)
 			if err != nil {
 				l.fault = fmt.Errorf("tag keyasint of field %s requires a number, not %q", t.FieldByIndex(f.index).Name, f.name)
@@ -64,7 +67,7 @@ func layoutOf(t reflect.Type, made map[reflect.Type]*node) layout {
 			n++
 		}
 		hidden := all[:n]
-		if n == 1 || len(all[0].index) < len(all[1].index) || all[0].tagged && !all[1].tagged {
+		if n == 1 || all[1].notJSON && !all[0].notJSON || len(all[0].index) < len(all[1].index) || all[0].tagged && !all[1].tagged {
 			l.fields, hidden = append(l.fields, all[0]), hidden[1:]
 		}
 		for _, f := range hidden {
@@ -107,10 +110,11 @@ func layoutOf(t reflect.Type, made map[reflect.Type]*node) layout {
 	return l
 }
 
-// compare orders fields by name, with the dominant field of each name first.
+// compare orders fields by name, with the dominant field of each name first. Releases before 0.15.0 did not save
+// a field that is notJSON, so stored data of its name belongs to another.
 func (f field) compare(g field) int {
 	return cmp.Or(
-		strings.Compare(f.name, g.name), first(f.numbered, g.numbered),
+		strings.Compare(f.name, g.name), first(f.numbered, g.numbered), first(!f.notJSON, !g.notJSON),
 		cmp.Compare(len(f.index), len(g.index)), first(f.tagged, g.tagged), slices.Compare(f.index, g.index),
 	)
 }

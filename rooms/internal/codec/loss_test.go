@@ -78,7 +78,7 @@ func TestLosses(t *testing.T) {
 			Gold int `json:"g"`
 		}{}, "State.Gold"},
 		"excluded": {&Gold{1}, &struct {
-			Gold int `json:"-"`
+			Gold int `cbor:"-"`
 		}{}, "State.Gold"},
 		"old name in a tag": {&Gold{1}, &struct {
 			Coins int `cbor:"Gold"`

@@ -13,7 +13,7 @@ import (
 	"github.com/limpet-games/limpet/internal/state/gotype"
 )
 
-// An Omission is a field that would not be saved, and is not tagged "-".
+// An Omission is a field that would not be saved, and is not tagged cbor:"-".
 type Omission struct {
 	Path string // Go's names without keys and indexes, as in "State.Players.gold"
 	Why  string // continues a sentence that begins with the path
@@ -48,7 +48,12 @@ func (f Form) Omissions(refuse func(reflect.Type) string) (all []Omission) {
 		walk(n.key, path)
 		walk(n.elem, path)
 		for _, f := range n.fields {
-			walk(f.node, path+pathOf(n.t, f.index))
+			at := path + pathOf(n.t, f.index)
+			if why := n.ambiguity(&f); why != "" {
+				all = append(all, Omission{at, fmt.Sprintf("is tagged json:\"-\" and %s: add `cbor:%q` to save it", why, f.name)})
+				continue
+			}
+			walk(f.node, at)
 		}
 	}
 	walk(f.node, "State")
@@ -71,7 +76,7 @@ func (l *layout) omit(t reflect.Type, index []int, why string) {
 	l.omitted = append(l.omitted, Omission{pathOf(t, index), why})
 }
 
-// MayBeLost reports whether a field of the struct owner is tagged "-", or holds none of a game's data.
+// MayBeLost reports whether a field of the struct owner is tagged cbor:"-", or holds none of a game's data.
 func MayBeLost(owner reflect.Type, f reflect.StructField) bool {
 	return gotype.SavedTagOf(f).Skip || f.Name == "_" || f.Type.Size() == 0 || isLock(owner) || isLock(f.Type) || isProtobufInternal(owner, f)
 }

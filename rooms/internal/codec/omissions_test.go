@@ -61,10 +61,20 @@ func TestOmissions(t *testing.T) {
 		"bad number": {&struct {
 			A int `cbor:"a,keyasint"`
 		}{}, "State"},
+		"not for JSON": {&struct {
+			numbered
+			ID    string `json:"-"`
+			Purse purse  `json:"-"`
+			Pet   any    `json:"-"`
+			Row   struct {
+				_    struct{} `cbor:",toarray"`
+				Seen bool     `json:"-"`
+			}
+		}{}, "State.ID State.Pet State.Row.Seen State.Purse.gold"},
 		"nothing is lost": {&struct {
 			_     struct{} `cbor:",toarray"`
 			cache []int    `cbor:"-"`
-			Purse purse    `json:"-"`
+			Purse purse    `cbor:"-"`
 			Do    func()   `cbor:"-"`
 			mu    sync.Mutex
 			sync.RWMutex
@@ -81,5 +91,19 @@ func TestOmissions(t *testing.T) {
 		if got := strings.Join(paths, " "); got != tt.want {
 			t.Errorf("%s: got %q, want %q", name, got, tt.want)
 		}
+	}
+}
+
+func TestFieldThatJSONOmitsIsSaved(t *testing.T) {
+	type table struct {
+		Deck []int `json:"-"`
+	}
+	saved, loaded := &table{[]int{3, 1}}, new(table)
+	b, marks, err := FormOf(saved).Append(nil, saved)
+	if err == nil {
+		err = FormOf(loaded).Read(b, &marks, loaded)
+	}
+	if err != nil || !reflect.DeepEqual(loaded, saved) {
+		t.Errorf("got %v, error %v", loaded, err)
 	}
 }

@@ -17,9 +17,6 @@ func Find(k rooms.Kind, all []rooms.Kind) (texts []string) {
 	defer func() { _ = recover() }() // the room reports a panic in New or State when it starts
 	h := k.New()
 	texts = misnamed(k, h)
-	if sharesHandler(k, h) {
-		texts = append(texts, "New returns the same handler for every room, so all rooms share its data")
-	}
 	for _, r := range k.Routes {
 		if text := misfit(route.Route(r), all); text != "" {
 			texts = append(texts, text)
@@ -112,13 +109,6 @@ func declaresLeave(t reflect.Type) bool {
 		}
 	}
 	return false
-}
-
-// sharesHandler reports whether all rooms of a kind get the same handler, although it has data.
-func sharesHandler(k rooms.Kind, h rooms.Handler) bool {
-	t := reflect.TypeOf(h)
-	hasData := indirect(t).Size() > 0 && (is[rooms.Stateful](h) || is[rooms.Sharer](h))
-	return hasData && t.Kind() == reflect.Pointer && k.New() == h
 }
 
 // misfit describes a route for replies that fits no route for their message, or returns "".

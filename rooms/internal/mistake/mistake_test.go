@@ -37,7 +37,6 @@ func kind[H any, P interface {
 }
 
 func TestFind(t *testing.T) {
-	one := new(good)
 	for _, c := range []struct {
 		kind rooms.Kind
 		want string
@@ -47,7 +46,6 @@ func TestFind(t *testing.T) {
 		{rooms.Kind{New: func() rooms.Handler { panic("later") }}, ""},
 		{kind[onJoin](), "OnJoin: add it to Routes"},
 		{kind[update](), "Update: name it Tick"},
-		{rooms.Kind{New: func() rooms.Handler { return one }}, "the same handler"},
 		{kind[good](rooms.OnMessage((*good).credit), rooms.OnReply((*good).misread)), "does not fit the string"},
 	} {
 		got := Find(c.kind, []rooms.Kind{c.kind})

@@ -25,7 +25,7 @@ func Kind(name string) rooms.Kind {
 
 type faulty struct {
 	state struct{ Count int }
-	kept  [][]byte
+	kept  [][]byte `cbor:"-"`
 }
 
 func (f *faulty) State() any { return &f.state }

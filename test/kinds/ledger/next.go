@@ -17,7 +17,7 @@ func Next(k rooms.Kind) rooms.Kind {
 type volume struct{ Bound *Book }
 
 type later struct {
-	ledger
+	ledger `cbor:"-"` // its book is that of volume
 	volume volume
 }
 

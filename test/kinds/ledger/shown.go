@@ -46,8 +46,8 @@ func Shown(k rooms.Kind) rooms.Kind {
 
 type shown struct {
 	*ledger
-	members map[rooms.MemberID]bool
-	view    View
+	members map[rooms.MemberID]bool `cbor:"-"`
+	view    View                    `cbor:"-"`
 }
 
 func (s *shown) Start(r rooms.Room, _ rooms.Start) {

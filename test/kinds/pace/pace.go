@@ -36,9 +36,9 @@ type thing struct {
 
 type pace struct {
 	state struct{ Things []thing }
-	ticks int             // since Begin, those left out counted in
-	at    []time.Duration // when each came, less when an even clock would have had it
-	began time.Time
+	ticks int             `cbor:"-"` // since Begin, those left out counted in
+	at    []time.Duration `cbor:"-"` // when each came, less when an even clock would have had it
+	began time.Time       `cbor:"-"`
 }
 
 func (p *pace) State() any { return &p.state }

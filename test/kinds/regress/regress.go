@@ -92,7 +92,7 @@ type build struct {
 
 type room struct {
 	handler
-	build *build
+	build *build `cbor:"-"`
 }
 
 func (h room) Tick(r rooms.Room, dt time.Duration) {

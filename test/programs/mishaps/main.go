@@ -28,7 +28,7 @@ type renamed struct {
 
 type hero struct {
 	rooms.Base
-	build string
+	build string `cbor:"-"`
 	state state
 }
 

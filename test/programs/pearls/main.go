@@ -24,7 +24,7 @@ type order struct{ Do, To string }
 
 type oyster[Give any] struct {
 	rooms.Base
-	gift Give
+	gift Give `cbor:"-"`
 	log  []string
 }
 

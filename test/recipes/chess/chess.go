@@ -25,7 +25,7 @@ type Analysis struct {
 type analysis struct {
 	rooms.Base
 	state Analysis
-	game  *chess.Game // always the result of state.Moves
+	game  *chess.Game `cbor:"-"` // always the result of state.Moves
 }
 
 func (a *analysis) State() any         { return &a.state }

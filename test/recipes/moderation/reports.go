@@ -24,7 +24,7 @@ func ReportsKind(moderators ...string) rooms.Kind {
 
 type reports struct {
 	rooms.Base
-	moderators []string
+	moderators []string `cbor:"-"`
 	state      struct{ Open []Report }
 }
 

@@ -11,7 +11,6 @@ type kind struct {
 	literal  *ast.CompositeLit // nil if it is unknown
 	fields   map[string][]ast.Expr
 	handlers []*handler // none if they cannot be traced
-	saved    bool       // it is certain that its durability is not None
 }
 
 // findKinds collects the kinds. Assignments to a kind whose literal is unknown, such as a parameter, make up another one.
@@ -51,26 +50,12 @@ func (g *game) findKinds() {
 	}
 }
 
-// trace finds a kind's handlers and durability.
+// trace finds a kind's handlers.
 func (g *game) trace(k *kind) {
 	for _, f := range g.passed(k.fields["New"]) {
-		g.checkNew(g.body(f))
 		for _, t := range g.returned(g.body(f), 0) {
 			if i := slices.IndexFunc(g.handlers, func(h *handler) bool { return h.Named == t }); i >= 0 {
 				k.handlers, g.handlers[i].kinds = append(k.handlers, g.handlers[i]), append(g.handlers[i].kinds, k)
-			}
-		}
-	}
-	switch set := k.fields["Durability"]; len(set) {
-	case 0:
-		k.saved = true
-	case 1:
-		if _, conditional := enclosing[*ast.IfStmt](g, set[0]); conditional {
-			break
-		}
-		for call := range nodes[*ast.CallExpr](set[0]) {
-			if name := g.called(call); name == "rooms.Checkpoint" || name == "rooms.Journal" {
-				k.saved = true
 			}
 		}
 	}
@@ -110,37 +95,4 @@ func (g *game) mayApply(h *handler) []*kind {
 func (g *game) neverSets(h *handler, field string) bool {
 	kinds := g.mayApply(h)
 	return len(kinds) > 0 && !slices.ContainsFunc(kinds, func(k *kind) bool { return len(k.fields[field]) > 0 })
-}
-
-// durable reports whether it is certain that a handler's rooms are saved.
-func (g *game) durable(h *handler) bool {
-	kinds := g.mayApply(h)
-	return len(kinds) > 0 && !slices.ContainsFunc(kinds, func(k *kind) bool { return !k.saved })
-}
-
-// checkNew reports a function for Kind.New that returns one handler for all rooms. body may be nil.
-func (g *game) checkNew(body *ast.BlockStmt) {
-	if body == nil {
-		return
-	}
-	for e := range results(body) {
-		t := named(g.info.TypeOf(e))
-		if t == nil || !hasData(t) {
-			continue
-		}
-		if address, is := e.(*ast.UnaryExpr); is {
-			e = address.X
-		} else if _, pointer := g.underlying(e).(*types.Pointer); !pointer {
-			continue
-		}
-		if root, _, _ := g.path(e); root != nil && !within(body, root) {
-			g.report(e.Pos(), "New returns the same handler for every room, so all rooms share its data: create a new one in each call")
-		}
-	}
-}
-
-// hasData reports whether a type is anything but an empty struct.
-func hasData(t types.Type) bool {
-	s, is := t.Underlying().(*types.Struct)
-	return !is || slices.ContainsFunc(slices.Collect(s.Fields()), func(f *types.Var) bool { return hasData(f.Type()) })
 }

@@ -8,6 +8,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/limpet-games/limpet/internal/state/gotype"
 )
 
 // This file checks that both ends of a message agree.
@@ -114,7 +116,11 @@ func fits(sent, want types.Type, depth int) string {
 
 // jsonForm names the JSON values of a type, or returns "" if they are unknown.
 func jsonForm(t types.Type) string {
-	if isBytes(t) || encodesItself(t) {
+	hasMethod := func(name string) bool {
+		m, _, _ := types.LookupFieldOrMethod(t, true, nil, name)
+		return m != nil
+	}
+	if isBytes(t) || slices.ContainsFunc(gotype.MethodNames(), hasMethod) {
 		return ""
 	}
 	switch u := t.Underlying().(type) {
@@ -139,11 +145,12 @@ func jsonFields(t types.Type) (all []jsonField) {
 	s, _ := t.Underlying().(*types.Struct)
 	for i := 0; s != nil && i < s.NumFields(); i++ {
 		f := s.Field(i)
-		name, _, _ := strings.Cut(reflect.StructTag(s.Tag(i)).Get("json"), ",")
-		if inner := named(f.Type()); f.Embedded() && name == "" && inner != nil && inner != t && jsonForm(inner) == "struct" {
+		tag := gotype.JSONTagOf(reflect.StructField{Tag: reflect.StructTag(s.Tag(i))})
+		embeds := (f.Embedded() || tag.Embed) && tag.Name == "" && !tag.Skip
+		if inner := named(f.Type()); embeds && inner != nil && inner != t && jsonForm(inner) == "struct" {
 			all = append(all, jsonFields(inner)...)
-		} else if f.Exported() && name != "-" {
-			all = append(all, jsonField{cmp.Or(name, f.Name()), f.Type()})
+		} else if f.Exported() && !tag.Skip {
+			all = append(all, jsonField{cmp.Or(tag.Name, f.Name()), f.Type()})
 		}
 	}
 	return all

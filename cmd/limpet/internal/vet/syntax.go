@@ -181,9 +181,8 @@ func (g *game) path(e ast.Expr) (root *types.Var, fields []*types.Var, indirect 
 
 // write is a change of an operand.
 type write struct {
-	to          ast.Expr
-	value       ast.Expr // may be nil
-	accumulates bool     // the earlier value, or the rest of the collection, stays
+	to    ast.Expr
+	value ast.Expr // may be nil
 }
 
 // writes iterates over the assignments in a tree, without declarations.
@@ -193,12 +192,10 @@ func (g *game) writes(root ast.Node) iter.Seq[write] {
 			var all []write
 			switch s := s.(type) {
 			case *ast.IncDecStmt:
-				all = append(all, write{to: s.X, accumulates: true})
+				all = append(all, write{to: s.X})
 			case *ast.AssignStmt:
 				for i, to := range s.Lhs {
 					w := write{to: to, value: s.Rhs[min(i, len(s.Rhs)-1)]}
-					_, element := ast.Unparen(to).(*ast.IndexExpr)
-					w.accumulates = element || len(s.Tok.String()) > 1 || g.appends(w)
 					if s.Tok.String() != ":=" {
 						all = append(all, w)
 					}

@@ -13,7 +13,7 @@ type pasture struct {
 	rooms.Base
 	view struct {
 		Ticks int
-		Rows  []string
+		Rows  []string `cbor:"-" share:"all"`
 	}
 }
 

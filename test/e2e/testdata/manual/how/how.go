@@ -104,7 +104,7 @@ type Match struct {
 
 type match struct {
 	rooms.Base
-	motto string
+	motto string `cbor:"-"`
 	state Match
 }
 

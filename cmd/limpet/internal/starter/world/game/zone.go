@@ -39,8 +39,8 @@ type (
 
 type zone struct {
 	field
-	neighbor string
-	find     Items
+	neighbor string `cbor:"-"`
+	find     Items  `cbor:"-"`
 }
 
 func (z *zone) Start(r rooms.Room, _ rooms.Start) {

@@ -10,12 +10,10 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 )
 
-var only = &names{}
-
 func Kinds() []rooms.Kind {
 	return []rooms.Kind{
 		journaled("ledger", newLedger, rooms.OnInput((*ledger).play)),
-		{Name: "names", New: func() rooms.Handler { return only }}, // want the same handler
+		{Name: "names", New: func() rooms.Handler { return &names{} }},
 		{Name: "unsaved", New: func() rooms.Handler { return &unsaved{} }, Routes: []rooms.Route{rooms.OnInput((*unsaved).input)}},
 		{Name: "copied", New: func() rooms.Handler { return &copied{} }, Routes: []rooms.Route{rooms.OnInput((*copied).input)}},
 		{Name: "partly", New: func() rooms.Handler { return &partly{} }, Routes: []rooms.Route{rooms.OnInput((*partly).input)}},
@@ -57,7 +55,7 @@ func (*names) Dropped(rooms.Room, rooms.Member)              {}             // w
 func (*names) Expired(rooms.Room, string)                    {}             // want name it as in Timer(
 func (n *names) Shared() any                                 { return n }   // want Shared() rooms.View
 
-type unsaved struct { // want has no State method
+type unsaved struct {
 	rooms.Base
 	state State
 }
@@ -70,41 +68,22 @@ type copied struct {
 	S State
 }
 
-func (c copied) State() any                                   { return &c.S }         // want a pointer to a copy
+func (c copied) State() any                                   { return &c.S }
 func (c copied) input(rooms.Room, rooms.Member, []byte) error { c.S.N++; return nil } // want changes a copy
 
 type partly struct {
 	rooms.Base
-	owner rooms.Member // want outlives the call
-	round int          // want not part of the state
-	state struct {
-		Rows   map[string]*row
-		Host   rooms.Member         // want keep a rooms.MemberID
-		Votes  map[rooms.Member]int // want keep a rooms.MemberID
-		Secret int                  `json:"-"` // want is not saved
-	}
+	state struct{ Rows []row }
 }
 
-type row struct {
-	Name string `json:"name"`
-	Nick string `json:"name"` // want saved as "name" too
-	gold int    // want is not saved
-	idle int    // want is unexported
-	Done func() // want cannot be saved
-}
+type row struct{ Name string }
 
 func (p *partly) State() any { return &p.state }
 
 func (p *partly) input(_ rooms.Room, m rooms.Member, _ []byte) error {
-	p.round++
-	if p.owner == nil {
-		p.owner = m
-	}
-	for _, copied := range []row{} {
+	for _, copied := range p.state.Rows {
 		copied.Name += "!" // want a copy of the element
 	}
-	p.state.Secret = 4
-	p.state.Rows[m.User()] = &row{gold: 5}
 	return nil
 }
 
