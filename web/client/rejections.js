@@ -41,7 +41,7 @@ export class Rejections {
     const answer = await checkOrigin(url, origin, this.#env);
     this.#found.set(url, { refused: answer === 'refused', text: {
       refused: `${url} does not allow the origin ${origin}: its operator must add it (--origins ${origin})`,
-      allowed: `the gateway at ${url} is not accepting connections`,
+      allowed: `the gateway at ${url} responds, but the WebSocket fails: the gateway is busy, a proxy is in the way, or this site's cookies are too large`,
       unclear: `the server at ${url} is not a gateway, or does not allow the origin ${origin} (--origins)`,
       silent: `no gateway answers at ${url}`,
     }[answer] });

@@ -19,8 +19,8 @@ import (
 	"github.com/limpet-games/limpet/gateway/internal/rungroup"
 )
 
-// maxHeader limits the header of a handshake or another HTTP request.
-const maxHeader = 8 << 10
+// maxHeader limits the header of a handshake or another HTTP request. Browsers add the cookies of the whole domain to both.
+const maxHeader = 64 << 10
 
 // proxyIdleTimeout exceeds the idle timeouts of load balancers (AWS: 60 s, Google: 600 s). If the gateway closed a
 // connection first, a request sent on it at that moment would fail with 502.

@@ -57,10 +57,14 @@ func (h *Host) allowedMode(id wire.RoomID, mode wire.Mode, made *directory.Made)
 		return mode, nil, errNoMatchmaking
 	case forbidden == nil, mode == wire.ModeJoin:
 		return mode, nil, nil
+	case matchmade && forbidden.Code == wire.CodeNoRoom:
+		return mode, nil, wire.Refuse(wire.CodeNoRoom, "no room is open")
 	case matchmade, mode == wire.ModeCreate && q.By == maker.Backend:
 		return mode, nil, forbidden
 	case mode == wire.ModeCreate:
 		return mode, nil, wire.Refuse(wire.CodeUnauthorized, strings.TrimPrefix(forbidden.Text, "no such room, and "))
+	case forbidden.Code == wire.CodeNoRoom: // a player may have mistyped the name, and the kind's rules do not help her
+		return wire.ModeJoin, wire.Refuse(wire.CodeNoRoom, "no such room"), nil
 	}
 	return wire.ModeJoin, forbidden, nil
 }

@@ -178,8 +178,8 @@ func TestOnlyTheBackendCreates(t *testing.T) {
 		h := start(t, newMemStore(), "a#1", k)
 		wantCode(t, h.Host, doorRoom, wire.ModeJoinOrCreate, wire.CodeNoRoom)
 		wantCode(t, h.Host, doorRoom, wire.ModeCreate, wire.CodeUnauthorized)
-		for _, made := range []directory.Made{{By: "b#1"}, {After: 1, OrJoin: true}} {
-			if _, err := h.Create(t.Context(), doorRoom, 0, made); err == nil || wire.CodeOf(err).Code != wire.CodeNoRoom {
+		for text, made := range map[string]directory.Made{"no room is open": {By: "b#1"}, "no such room": {After: 1, OrJoin: true}} {
+			if _, err := h.Create(t.Context(), doorRoom, 0, made); err == nil || *wire.CodeOf(err) != *wire.Refuse(wire.CodeNoRoom, text) {
 				t.Errorf("%+v: %v", made, err)
 			}
 		}

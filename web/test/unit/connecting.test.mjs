@@ -233,7 +233,7 @@ test('what is no refusal is waited out, and its reason told', async (t) => {
   answer = () => { throw new TypeError('Failed to fetch'); };
   await fail();
   await fail();
-  for (const [i, what] of [/does not allow this origin/, /is not accepting connections/, /is not a gateway, or does not allow the origin/, /^no gateway answers at ws:\/\/a\/$/].entries()) assert.match(whys[i], what);
+  for (const [i, what] of [/does not allow this origin/, /responds, but the WebSocket fails/, /is not a gateway, or does not allow the origin/, /^no gateway answers at ws:\/\/a\/$/].entries()) assert.match(whys[i], what);
   h.socket.up();
   h.socket.deliver(say.joined({ ref: h.socket.last('join').ref }));
   assert.equal((await joining).state, 'joined');
