@@ -99,6 +99,7 @@ type Attach struct {
 	TokenEpoch  wire.Epoch // the room's epoch when it issued Generation; if 0, the room takes that of At
 	Sent        InputMark  // the last input that the client has sent on this connection
 	Seat        SeatFlags  // with WhyJoin
+	Settings    Digest     // of the settings with which the join would create the room, or 0
 	// Silence is the time since the gateway got the room's last message of At's epoch, or 0 if that is unknown. A rewound
 	// room learns from it how far members had seen it run.
 	Silence time.Duration
@@ -149,7 +150,7 @@ func (f Attach) Append(b []byte) []byte {
 	b = wire.AppendStr8(b, f.User)
 	b = wire.AppendBytes16(b, f.Data)
 	// Except for State, an optional field is present if it or a later one is set.
-	hasSilence := f.Silence >= time.Microsecond
+	hasSilence := f.Silence >= time.Microsecond || f.Settings != 0
 	hasSeat := f.Seat != 0 || hasSilence
 	hasSent := f.Sent.Known() || hasSeat
 	hasTokenEpoch := f.TokenEpoch != 0 || hasSent
@@ -181,6 +182,9 @@ func (f Attach) Append(b []byte) []byte {
 	}
 	if hasSilence {
 		b = be.AppendUint32(b, uint32(min(f.Silence.Microseconds(), math.MaxUint32)))
+	}
+	if f.Settings != 0 {
+		b = be.AppendUint32(append(b, wire.MinMinor), uint32(f.Settings))
 	}
 	return b
 }
@@ -229,7 +233,10 @@ func DecodeAttach(p []byte) (Attach, error) {
 		if r.Err() == nil && r.Len() > 0 {
 			f.Silence = time.Duration(r.U32("silence")) * time.Microsecond
 		}
-		// Gateways of 0.14.0 add a byte, which their hosts read as the minor version of the client.
+		if r.Err() == nil && r.Len() > 1 {
+			r.U8("minor") // of the client; only hosts of 0.14.0 read it
+			f.Settings = Digest(r.U32("settings"))
+		}
 	}
 	return f, named(&r, "attach")
 }

@@ -1,6 +1,16 @@
 package peer
 
-import "github.com/limpet-games/limpet/wire"
+import (
+	"hash/crc32"
+
+	"github.com/limpet-games/limpet/wire"
+)
+
+// Digest tells a join's data or settings from others of the same player. Rooms store it. Zero stands for none.
+type Digest uint32
+
+// DigestOf returns the digest of b, which is never zero.
+func DigestOf(b []byte) Digest { return Digest(max(1, crc32.ChecksumIEEE(b))) }
 
 // SeatFlags tell a room how an attach with WhyJoin relates to a seat that its player may have already.
 type SeatFlags uint8

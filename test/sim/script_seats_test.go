@@ -137,6 +137,23 @@ func TestScriptedSeatInAFullRoom(t *testing.T) {
 	}
 }
 
+func TestScriptedSeatIsLeftForOtherData(t *testing.T) {
+	for how, mode := range seatModes {
+		for _, name := range []string{"silent", "closed", "migration", "host crash"} {
+			runSeatScript(t, how+"/"+name, nil, func(s *seatScript) {
+				s.sit(s.newCall("bob", mode, "", 0), 1, 0)
+				first := s.sit(s.newCall("ann", mode, "knight", wire.JoinReclaim), 0, 0)
+				seatChanges[name](s, first)
+				s.awaitRoom(first.room())
+				second := s.sit(s.newCall("ann", mode, "mage", wire.JoinReclaim), 1, 0)
+				if second.seat() == first.seat() || !second.hasHeard("welcome") {
+					s.t.Errorf("was %s, and with other data is %s", first.seat(), second.seat())
+				}
+			})
+		}
+	}
+}
+
 // A restarted room waits long for the clients that it had, but not if their players are back with new ones.
 func TestScriptedSeatAfterARestartOfEverything(t *testing.T) {
 	runSeatScript(t, "by name", nil, func(s *seatScript) {
@@ -156,7 +173,7 @@ func TestScriptedSeatInARelabeledRoom(t *testing.T) {
 			s.awaitRoom(first.room())
 			otherFilter := wire.Find{Ref: 1, Kind: "cabin", Filter: wire.Filter{Pool: "reef", Labels: map[string]string{"map": "kelp"}}}
 			other := s.sit(s.newPlayer("ann").newJoinCall(otherFilter, wire.JoinReclaim), 0, 0)
-			same := s.sit(s.newCall("ann", wire.ModeAny, "", wire.JoinReclaim), 0, 0)
+			same := s.sit(s.newCall("ann", wire.ModeAny, "hide", wire.JoinReclaim), 0, 0)
 			if other.room() == first.room() || same.seat() != first.seat() {
 				s.t.Errorf("was %s, with another filter is %s, and with the same one %s", first.seat(), other.seat(), same.seat())
 			}

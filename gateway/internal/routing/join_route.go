@@ -38,7 +38,7 @@ func (r *route) startJoinLocked(j *pendingJoin) error {
 		return errAttachPending
 	}
 	a := j.session.attachLocked(j.why)
-	a.Tentative, a.TokenEpoch, a.Creates, a.Seat = j.tentative, j.tokenEpoch, j.creates, j.seat
+	a.Tentative, a.TokenEpoch, a.Creates, a.Seat, a.Settings = j.tentative, j.tokenEpoch, j.creates, j.seat, j.settings
 	switch err := r.sendAttachLocked(a); {
 	case errors.Is(err, link.ErrFull):
 		return &wire.Error{Code: wire.CodeBusy, RetryMS: 200, Text: reason.TextHostQueueFull}

@@ -154,9 +154,13 @@ func (q *Request) newJoin(step *join.Step) *pendingJoin {
 	if q.State != (wire.StatePosition{}) {
 		s.synced = &clientState{last: q.State}
 	}
+	var settings peer.Digest
+	if made := q.Lookup.Make; made.ByPlayer() {
+		settings = peer.DigestOf(made.Settings)
+	}
 	return &pendingJoin{
 		session: s, ref: q.Ref, why: q.Why, tokenEpoch: q.TokenEpoch, tentative: step.Tentative, creates: step.Lookup.Make.ByPlayer(),
-		seat: step.Seat, answer: make(chan *wire.Error, 1),
+		seat: step.Seat, settings: settings, answer: make(chan *wire.Error, 1),
 	}
 }
 

@@ -80,6 +80,7 @@ type pendingJoin struct {
 	tentative  bool             // see peer.ConfirmResume
 	creates    bool             // see peer.Attach
 	seat       peer.SeatFlags   // likewise
+	settings   peer.Digest      // likewise
 	abandoned  bool             // the request timed out, or the connection ended
 	answer     chan *wire.Error // capacity 1
 	direct     *Request         // set if the request began without a goroutine

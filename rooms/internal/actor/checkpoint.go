@@ -77,6 +77,7 @@ type saved struct {
 	Sequel  *spectate.Sequel `cbor:"131,keyasint,omitempty"`
 
 	RunsUntil instant `cbor:"132,keyasint,omitempty"` // see empty.go
+	Joins     []byte  `cbor:"137,keyasint,omitempty"` // see appendJoins
 
 	RTTs []savedRTT `cbor:"80,keyasint,omitempty"`
 
@@ -162,6 +163,8 @@ func (r *Room) fill(s *saved) {
 		Timers: r.timers, Kicked: r.kicked, Departed: r.departed, Answers: r.responses.all(),
 	}
 	s.Rand, _ = r.source.AppendBinary(s.Rand) // never fails
+	s.spare.joins = r.appendJoins(s.spare.joins[:0])
+	s.Joins = s.spare.joins
 	for _, p := range r.poison {
 		s.Poison = append(s.Poison, savedPoison{Member: p.Member, Instance: p.Instance[:], N: p.N})
 	}
@@ -233,6 +236,7 @@ func (r *Room) restore(body []byte) error {
 		return err
 	}
 	r.restoreSeats(s.Seats)
+	r.restoreJoins(s.Joins)
 	if s.Seating != (savedSeating{}) {
 		r.ownSeating().savedSeating = s.Seating
 	}
@@ -283,7 +287,7 @@ func (r *Room) restoreLive(s *saved) error {
 		}
 		r.away.remove(m)
 		if i < len(l.Claims) && len(l.Claims[i]) > 0 {
-			m.identity = newIdentity(m.identity.user, l.Claims[i], m.identity.seat)
+			m.identity = m.identity.withClaims(l.Claims[i])
 		}
 		r.bind(m, discardPort{})
 	}

@@ -52,6 +52,7 @@ const creatorWait = 30 * time.Second
 func (r *Room) applyCreation(e *Entry) error {
 	s := r.ownSeating()
 	s.Creator, s.FirstUntil = wire.MemberID(binary.BigEndian.Uint64(e.Instance[:])), instantOf(r.now.Add(creatorWait))
+	s.Settings = peer.DigestOf(e.Data)
 	r.enter(nil, 0)
 	defer r.guard()
 	to, _ := route.First(r.cfg.Kind.Routes, route.Create) // see maker.Rule

@@ -98,6 +98,7 @@ func TestPoisonedInputIsPassedOver(t *testing.T) {
 	next.b.took()
 	next.s.took()
 	next.Leave(next.now, next.b, peer.Who{Member: 2, Generation: 1}, 1)
+	next.saves()
 	next.want(next.b, "left:2.1:left:")
 	next.called("")
 }

@@ -83,6 +83,7 @@ func TestLeaveIsAnInput(t *testing.T) {
 	st.input(st.a, 1, 1, 1, "a")
 	st.s.leave = nil
 	st.Leave(st.now, st.a, w, 2)
+	st.saves()
 	st.want(st.a, "left:1.1:left:")
 	st.called("input:1:a leave:1:0")
 	st.All().Send([]byte("x"))

@@ -36,6 +36,26 @@ func TestKickIsConfirmedWhenDurable(t *testing.T) {
 	next.want(next.a, "refused:1.1:kicked:bye")
 }
 
+func TestLeaveIsConfirmedWhenDurable(t *testing.T) {
+	st := open(t, &script{}, nil)
+	st.joins(st.a, 1, 2)
+	st.input(st.a, 1, 1, 1, "loot")
+	_, early, _ := st.Encode()
+	st.Leave(st.now, st.a, st.members[1].who(), 2)
+	if st.Member(1) != nil || !st.Urgent() {
+		t.Errorf("the member has stayed, or nothing asks for a checkpoint")
+	}
+	st.Saved(st.now, early)
+	st.want(st.a, "")
+	st.attach(st.b, 1, 1, peer.WhyResume, wire.Position{Epoch: 5})
+	st.want(st.b, "refused:1.1:busy:the room is saving")
+	st.saves()
+	st.want(st.a, "left:1.1:left:")
+	if st.Urgent() {
+		t.Errorf("the room asks for another checkpoint")
+	}
+}
+
 func TestUnsavedKindConfirmsAtOnce(t *testing.T) {
 	st := open(t, &script{}, func(c *Config) { c.Kind.Durability = rooms.None() })
 	st.joins(st.a, 1, 2)

@@ -30,11 +30,13 @@ type member struct {
 	conn     peer.ConnID // the current or last connection; 0 if this host has seen none
 }
 
-// identity holds the contents of a member's token.
+// identity holds the contents of a member's token, and tells its join from others.
 type identity struct {
 	user   string
 	claims []byte // from the current connection
 	seat   string // the seat that the join token named, or ""
+
+	joinData peer.Digest // see same_join.go
 }
 
 // anonymous is the shared identity of members without any token data.
@@ -44,7 +46,12 @@ func newIdentity(user string, claims []byte, seat string) *identity {
 	if user == "" && len(claims) == 0 && seat == "" {
 		return &anonymous
 	}
-	return &identity{user, claims, seat}
+	return &identity{user: user, claims: claims, seat: seat}
+}
+
+// withClaims returns the identity with the claims of another connection.
+func (p *identity) withClaims(claims []byte) *identity {
+	return newIdentity(p.user, claims, p.seat).withJoinData(p.joinData)
 }
 
 // gap records the last Expect frame sent to a member.

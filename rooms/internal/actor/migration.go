@@ -187,7 +187,7 @@ func (r *Room) unpackMembers(b *migrationState) {
 func (r *Room) restoreClaims(list []packedClaims) {
 	for _, c := range list {
 		if m := r.members[c.ID]; m != nil {
-			m.identity = newIdentity(m.identity.user, c.Claims, m.identity.seat)
+			m.identity = m.identity.withClaims(c.Claims)
 		}
 	}
 }

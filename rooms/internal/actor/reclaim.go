@@ -14,9 +14,9 @@ import (
 // match responses by member ID, so that takes two attaches: the room answers
 // peer.SeatReclaim with the ID, and the gateway asks for that with peer.SeatTake.
 //
-// Invariant: a member goes only to its own user, and is never taken from another
-// client that responds. A killed app may still seem connected, so the room probes
-// such a client, while the gateway repeats the first attach. Nothing here is saved.
+// Invariant: a member goes only to the same join of its own user, and is never taken
+// from another client that responds. A killed app may still seem connected, so the room
+// probes such a client, while the gateway repeats the first attach. Nothing here is saved.
 
 const (
 	// silentAfter is how long a client has to respond to the probe.
@@ -75,14 +75,16 @@ type availability uint8
 
 const (
 	unavailable availability = iota
+	superseded               // like abandoned, but it belongs to another join
 	inDoubt                  // its client has not responded yet
 	abandoned                // its client is disconnected or silent
 	takenBefore              // an earlier attempt of the join may have it
 )
 
 // OfferSeat responds to a join with peer.SeatReclaim if its user has a seat that is
-// or may become available, and reports which. If it returns reason.None, pass the
-// join to Attach. It visits all members.
+// or may become available, and reports which. If there is only the seat of another
+// join, that member leaves. If it returns reason.None, pass the join to Attach. It
+// visits all members.
 func (r *Room) OfferSeat(now time.Time, p Port, a *peer.Attach) reason.Code {
 	if !r.beginEvent(now) || r.Knows(a.Member) || r.checkAttach(*a) != nil {
 		return reason.None
@@ -97,6 +99,12 @@ func (r *Room) OfferSeat(now time.Time, p Port, a *peer.Attach) reason.Code {
 	switch state {
 	case unavailable:
 		return reason.None
+	case superseded:
+		r.supersede(best)
+		if !r.ending.on {
+			return reason.None
+		}
+		fallthrough // the gateway asks again, and finds that the room has gone
 	case inDoubt:
 		stream.Refuse(p, *a, errSeatInDoubt)
 		return reason.SeatInDoubt
@@ -110,6 +118,17 @@ func (r *Room) OfferSeat(now time.Time, p Port, a *peer.Attach) reason.Code {
 
 // availabilityOf determines whether a join may take m, and probes its client if necessary.
 func (r *Room) availabilityOf(m *member, a *peer.Attach) availability {
+	switch s := r.availabilityToUser(m, a); {
+	case s < abandoned, r.isSameJoin(m, a):
+		return s
+	case s == abandoned && !m.InTransit():
+		return superseded
+	}
+	return unavailable
+}
+
+// availabilityToUser is like availabilityOf, but takes every join of m's user for the same.
+func (r *Room) availabilityToUser(m *member, a *peer.Attach) availability {
 	switch {
 	case m.gone || a.User == "" || m.identity.user != a.User || m.checkNamedSeat(*a) != nil:
 		return unavailable
@@ -168,11 +187,26 @@ func (r *Room) vacate(a *peer.Attach) bool {
 		return false
 	}
 	if m.port != nil && m.instance != a.Instance {
-		r.resendMissed()
-		m.detach()
-		r.out.sendReplaced(m, stream.ErrReplaced)
-		r.record(Entry{Kind: EntryDrop, Members: []wire.MemberID{m.id}})
-		r.drop(m)
+		r.dropSilent(m)
 	}
 	return r.failure == nil && !m.gone
+}
+
+func (r *Room) dropSilent(m *member) {
+	r.resendMissed()
+	m.detach()
+	r.out.sendReplaced(m, stream.ErrReplaced)
+	r.record(Entry{Kind: EntryDrop, Members: []wire.MemberID{m.id}})
+	r.drop(m)
+}
+
+// supersede lets an abandoned member leave, because its user joins with other data or settings.
+func (r *Room) supersede(m *member) {
+	if m.port != nil {
+		r.dropSilent(m)
+	}
+	if r.failure == nil && !m.gone {
+		r.record(Entry{Kind: EntryLeave, Member: m.id})
+		r.leave(m, 0, false)
+	}
 }

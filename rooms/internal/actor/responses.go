@@ -45,6 +45,7 @@ type responseCache struct {
 
 	held      []heldResponse // oldest first
 	heldBytes int
+	lastLeave commit.Promise // for which its confirmation waits
 }
 
 func (c *responseCache) all() []response {

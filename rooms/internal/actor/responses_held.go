@@ -58,20 +58,10 @@ func (c *responseCache) waiting() int {
 	return len(c.held)
 }
 
-// lastHeld returns the promise of a member's last held response, or the zero Promise.
-func (c *responseCache) lastHeld(id wire.MemberID) commit.Promise {
-	for i := c.waiting() - 1; i >= 0; i-- {
-		if c.held[i].who.Member == id {
-			return c.held[i].saved
-		}
-	}
-	return commit.Promise{}
-}
-
-// responseNeedsCheckpoint reports whether a response waits for a checkpoint that is yet to be made.
+// responseNeedsCheckpoint reports whether a response or a leave waits for a checkpoint that is yet to be made.
 func (r *Room) responseNeedsCheckpoint() bool {
-	n := r.responses.waiting()
-	return n > 0 && r.commit.NeedsCheckpoint(r.responses.held[n-1].saved)
+	c, n := r.responses, r.responses.waiting()
+	return n > 0 && r.commit.NeedsCheckpoint(c.held[n-1].saved) || c != nil && r.commit.NeedsCheckpoint(c.lastLeave)
 }
 
 // sendDurableResponses sends the held responses that have become durable.

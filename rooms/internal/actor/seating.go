@@ -3,6 +3,7 @@ package actor
 import (
 	"fmt"
 
+	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/rooms/internal/maker"
@@ -26,6 +27,7 @@ type savedSeating struct {
 	// FirstUntil is the time until which only Creator may join. It is 0 once anybody has.
 	FirstUntil instant      `cbor:"3,keyasint,omitempty"`
 	Access     maker.Access `cbor:"4,keyasint,omitempty"` // only if it is about tickets
+	Settings   peer.Digest  `cbor:"9,keyasint,omitempty"` // of Creator's settings
 }
 
 // get returns the saved part of s, which may be nil.
