@@ -54,8 +54,8 @@ func TestRequestsOutliveTheConnection(t *testing.T) {
 		m.conn.ws.Close()
 		conn := m.f.accept()
 		conn.resume(wire.Attach{How: wire.HowResumed, Host: "host-1", Epoch: 1000, Incarnation: 1000, Applied: 3, Durable: 3})
-		m.wantRequest(conn, 2, "")
-		m.wantRequest(conn, 3, "")
+		m.wantRequest(conn, 2, "had")
+		m.wantRequest(conn, 3, "lost")
 		m.wantRequest(conn, 4, "late")
 		conn.send(wire.Answer{Handle: 8, N: 2, Payload: []byte("oar")}, wire.Answer{Handle: 8, N: 2, Payload: []byte("again")},
 			wire.Answer{Handle: 8, N: 3, Code: wire.CodeAnswerLost})

@@ -1,6 +1,7 @@
 package gatewayd
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
@@ -10,6 +11,7 @@ import (
 	"github.com/limpet-games/limpet/gateway"
 	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/node/flags"
+	"github.com/limpet-games/limpet/internal/ops/guest"
 	"github.com/limpet-games/limpet/internal/site/autotls"
 	"github.com/limpet-games/limpet/internal/site/canonical"
 	"github.com/limpet-games/limpet/internal/site/fallback"
@@ -85,6 +87,20 @@ func (t *site) offerGuestCookie(g *gateway.Gateway) {
 		c, err := g.Identify(r)
 		return err == nil && c.User != ""
 	}))
+}
+
+// offerSignOut ends the guests that have nothing to do with accounts, so that they can sign out in every game.
+func (t *site) offerSignOut() {
+	t.own.HandleFunc("POST /auth/sign-out", func(w http.ResponseWriter, r *http.Request) {
+		token := new(guest.Keys).Parse(r.Header.Get("Limpet-Guest"))
+		if !r.URL.Query().Has("end-guest") || token.Secret == "" || token.IsSession() || token.Aside.Len() > 0 {
+			t.serveGame(w, r)
+			return
+		}
+		w.Header().Set("Content-Type", "application/json")
+		w.Header().Set("Cache-Control", "no-store")
+		_ = json.NewEncoder(w).Encode(map[string]string{"guest": guest.NewSecret()}) // the client may be gone
+	})
 }
 
 // offerGuestCodes adds the routes with which guests move to another device.

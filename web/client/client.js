@@ -2,6 +2,7 @@ import { Accounts } from './accounts.js';
 import { socketURL } from './addresses.js';
 import { Backoff } from './backoff.js';
 import { Calls } from './calls.js';
+import { choiceOf } from './choice.js';
 import { encode, MIN_MINOR, Mode, toBytes } from './codec.js';
 import * as Type from './frame-types.js';
 import { isFinalClose, isRetryable, LimpetError, OUTDATED } from './codes.js';
@@ -52,6 +53,7 @@ export class Client extends Emitter {
   #warn = warner();
   #updates;
   #unwatch = () => {};
+  #isUnloading = false;
   #closeError = null; // why the client has closed
 
   constructor(urls, options = {}) {
@@ -81,7 +83,7 @@ export class Client extends Emitter {
     this.#accounts = guest && !options.token ? new Accounts(this, this.#guest, this.#cookie) : null;
     this.#connector = new Connector(this, this.#owner());
     this.gateway = this.user = '';
-    this.#unwatch = watchPage(() => this.wake(), () => this.#pageHidden(), (e) => this.#guest?.follow(e.oldValue) && this.#followTab(),
+    this.#unwatch = watchPage(() => this.wake(), (unloads) => this.#pageHidden(unloads), (e) => this.#guest?.follow(e.oldValue) && this.#followTab(),
       () => this.#pageRestored());
     this.#connector.dial();
   }
@@ -121,11 +123,20 @@ export class Client extends Emitter {
     }
     const same = [...this.#rooms].find((r) => r._shares(room));
     if (same) return same._join({ signal, timeout });
+    if (room._replaces) this.#leaveStored(room);
     this.#rooms.add(room);
     room._memo?.hold();
     const joining = room._join({ signal, timeout });
     this.#request(room);
     return joining;
+  }
+
+  // Resumes the membership of another join, which a room replaces. No join waits for it, so it is then left.
+  #leaveStored({ _memo: memo, _replaces: old }) {
+    memo.clear();
+    old._isReplaced = true;
+    this.#rooms.add(old);
+    this.#request(old);
   }
 
   /** Creates a room with settings and joins it, or rejects with a LimpetError. */
@@ -138,12 +149,13 @@ export class Client extends Emitter {
     if (creation && mode !== 'create') throw new TypeError(`settings require mode create, not ${mode}`);
     const storage = persist === true ? tabStorage() : persist;
     const filtered = filterBytes(filter), memo = storage === getGlobal('sessionStorage') ? tabMemo : ownMemo;
-    const wish = { kind, spectates: mode === 'spectate', filter: decodeUTF8(filtered) };
+    const wish = { kind, spectates: mode === 'spectate', filter: decodeUTF8(filtered), choice: choiceOf(data, settings) };
     const memoFor = (room) => (storage ? memo(storage, { ...wish, name: room }, this.#names, this.#warn) : null);
     const saves = creation && !name ? null : memoFor(name); // a created room is saved under the name that it gets
-    const saved = saves?.findResumable() ?? null;
-    if (saved && position !== 'kept') saved.at = null;
-    return new Room(this.#link(), { kind, name, mode, filter: filtered, data, creation, reclaim, memo: saves, memoFor, saved, limits });
+    const { saved, isSame } = saves?.find() ?? {}, join = { kind, name, mode, filter: filtered, limits };
+    if (saved && (position !== 'kept' || !isSame)) saved.at = null;
+    const replaces = saved && !isSame && !wish.spectates ? new Room(this.#link(), { ...join, data: saved.data, saved }) : null;
+    return new Room(this.#link(), { ...join, data, choice: wish.choice, creation, reclaim, memo: saves, memoFor, saved: isSame ? saved : null, replaces });
   }
 
   /** Lists joinable rooms of a kind by name, and reports how complete the list is. */
@@ -199,10 +211,12 @@ export class Client extends Emitter {
     return outcome !== 'declined';
   }
 
-  /** Ends this browser's session, or all of the player's, and continues as the player who was set aside, or as a new guest. A closed client stays closed. */
-  async signOut({ everywhere = false } = {}) {
-    const outcome = await this.#needAccounts().change(`/auth/sign-out${everywhere ? '?everywhere' : ''}`);
-    if (outcome === 'replaced' && this.state !== 'closed') await this.#presentNewToken();
+  /** Ends this browser's guest or session, or all of the player's sessions, and continues as the player who was set aside, or as a new guest. A closed client stays closed. */
+  async signOut({ everywhere = false, keepGuest = false } = {}) {
+    const ownQuery = keepGuest ? '' : '?end-guest';
+    if (await this.#needAccounts().change(`/auth/sign-out${everywhere ? '?everywhere' : ownQuery}`) !== 'replaced') return;
+    const forgetting = this.#cookie?.overwrite(); // or it would bring her back once the storage is cleared
+    await Promise.all([forgetting, this.state !== 'closed' && this.#presentNewToken()]);
   }
 
   /** Removes this player's login at a provider. She stays on her devices. */
@@ -280,7 +294,6 @@ export class Client extends Emitter {
   close() {
     this.#updates.stop();
     if (this.state === 'closed') return;
-    this.#saveAll();
     this.#finish(new LimpetError(300, 'the client was closed'));
   }
 
@@ -290,14 +303,18 @@ export class Client extends Emitter {
   /** Reconnects immediately, or checks the connection. Called when the page becomes visible or the network returns. */
   wake() { this.#connector.wake(); }
 
-  // The page unloads, or enters the browser's cache. The tab's next page may resume its memberships.
-  #pageHidden() {
-    this.#saveAll();
-    for (const room of this.#rooms) room._memo?.setPlaying(false);
+  // The page unloads, enters the browser's cache, or may be discarded without notice. The tab's next page may resume its memberships.
+  #pageHidden(unloads) {
+    this.#isUnloading ||= unloads;
+    for (const room of this.#rooms) {
+      room.save();
+      if (unloads) room._memo?.setPlaying(false);
+    }
   }
 
   // The back button has brought this page out of the browser's cache. Other pages may have used its memberships.
   #pageRestored() {
+    this.#isUnloading = false;
     const taken = [...this.#rooms].filter((room) => room._takeBack());
     for (const room of this.#rooms) room._memo?.setPlaying(true);
     if (taken.length > 0) this.#connector.reconnect('the page was restored');
@@ -311,6 +328,7 @@ export class Client extends Emitter {
       env: this.env,
       types: this.options.types,
       get rtt() { return client.rtt; },
+      get isUnloading() { return client.#isUnloading; },
       get doubted() { return client.#connection?.doubted ?? false; },
       get sentAfter() { return client.#connection?.sentAfter ?? -Infinity; },
       get exceeded() { return client.#connection?.exceeded ?? ''; },
@@ -391,6 +409,7 @@ export class Client extends Emitter {
 
   // Ends a membership for this page. A reload can still resume it.
   #endMembership(room, err) {
+    room.save();
     room._memo?.release();
     room._memo = null;
     room._end(err.code, err.text);
@@ -542,10 +561,8 @@ export class Client extends Emitter {
   #finish(err) {
     this.#closeError = err;
     this.#connector.close();
-    if (err.code === OUTDATED) {
-      this.#saveAll();
-      this.#updates.refused();
-    } else this.#updates.stop();
+    if (err.code === OUTDATED) this.#updates.refused();
+    else this.#updates.stop();
     this.#unwatch();
     this.#guest?.close();
     for (const ref of [...this.#lists.keys()]) this.#finishList(ref, null, err);
@@ -554,6 +571,4 @@ export class Client extends Emitter {
     for (const room of [...this.#rooms]) this.#endMembership(room, err);
     this.emit('closed', { code: err.code, reason: err.reason, text: err.text, retryMs: err.retryMs });
   }
-
-  #saveAll() { for (const room of this.#rooms) room.save(); }
 }

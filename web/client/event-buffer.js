@@ -32,6 +32,7 @@ export class EventBuffer {
   /** Reports whether an event is worth keeping for a later listener. @param {string} event @param {any} value */
   waits(event, value) {
     if (event === 'error') return value.reason === 'bad_state' || value.reason === 'too_big'; // they explain what the page lacks
+    if (event === 'failed') return value.n === 0; // it concerns the previous page, and precedes every listener
     if (BREAKS.has(event)) return this.first !== undefined;
     return event === 'left' || event === 'mismatch' || event === 'latest' || event === 'message' && !this.lost;
   }

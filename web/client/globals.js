@@ -56,14 +56,14 @@ export const isHidden = () => getGlobal('document')?.visibilityState === 'hidden
 
 /**
  * In a page, calls wake when it becomes visible, is online again or on another type of network,
- * save when it unloads, stored when another tab has
+ * save when it is hidden or unloads, stored when another tab has
  * changed the storage, and restored when it returns from the back/forward cache.
- * @param {() => void} wake @param {() => void} save @param {(event: any) => void} stored @param {() => void} restored
+ * @param {() => void} wake @param {(unloads: boolean) => void} save @param {(event: any) => void} stored @param {() => void} restored
  * @returns {() => void} stops it
  */
 export function watchPage(wake, save, stored, restored) {
   const doc = getGlobal('document');
-  const seen = () => { if (doc.visibilityState === 'visible') wake(); };
+  const seen = () => { if (doc.visibilityState === 'visible') wake(); else save(false); };
   // Its event also reports new estimates of the bandwidth.
   const network = getGlobal('navigator')?.connection;
   let type = network?.type;
@@ -71,7 +71,7 @@ export function watchPage(wake, save, stored, restored) {
     if (network.type !== type) wake();
     type = network.type;
   };
-  const stops = [listen(doc, 'visibilitychange', seen), listen(globalThis, 'online', wake), listen(globalThis, 'pagehide', save),
+  const stops = [listen(doc, 'visibilitychange', seen), listen(globalThis, 'online', wake), listen(globalThis, 'pagehide', () => save(true)),
     listen(globalThis, 'storage', stored), listen(globalThis, 'pageshow', (e) => { if (e.persisted) restored(); }), listen(network, 'change', switched)];
   return () => { for (const stop of stops) stop(); };
 }

@@ -7,6 +7,7 @@ import { isPromise, isShared, warner } from './storage.js';
 const STORAGE_MS = 10_000;
 const RETRY_MS = 2_000; // between attempts to store a guest who has moved here
 const OTHER_TAB_MS = 2_000; // for a tab that is signing in to store its token
+const PROVISIONAL = 'limpet:guest-provisional';
 const UNREADABLE = "cannot read the guest's storage";
 const UNSAVED = 'cannot store the guest, who therefore lasts only as long as this client';
 
@@ -32,6 +33,8 @@ export class Guest {
   #closed = false;
   #stopRetry = () => {};
   #shared;
+  #isProvisional = false;
+  #mark; // where other pages learn of that
   #visit;
   hasStorage;
   /** Whether the storage is known to have the guest. */
@@ -48,6 +51,7 @@ export class Guest {
     const inPage = getGlobal('document'), storage = given === true ? inPage && getGlobal('localStorage') : given;
     this.#store = storage ? guestStore(storage, names) : { read: () => null, write: () => {} };
     this.#shared = isShared(storage);
+    this.#mark = { storage: this.#shared ? storage : null, key: `${PROVISIONAL}:${names[0]}` };
     this.#visit = new FirstVisit(this.#shared ? storage : null);
     this.hasStorage = Boolean(storage);
     this.#env = env;
@@ -137,6 +141,7 @@ export class Guest {
     if (!secretOf(token)) throw new TypeError('the response is not a guest token');
     this.#token = token;
     this.#settled = this.#moved = true;
+    this.isProvisional = false;
     this.stored = false;
     return this.#saveMoved();
   }
@@ -159,6 +164,21 @@ export class Guest {
     this.#token = held;
     this.stored = true;
     return true;
+  }
+
+  /** Whether the guest was made while the cookie could not be read, which may have another. */
+  get isProvisional() {
+    const { storage, key } = this.#mark;
+    try { return this.#isProvisional || storage?.getItem(key) === 'yes'; } catch { return false; }
+  }
+
+  set isProvisional(is) {
+    const { storage, key } = this.#mark;
+    this.#isProvisional = is;
+    try {
+      if (is) storage?.setItem(key, 'yes');
+      else storage?.removeItem(key);
+    } catch { /* such a storage does not keep the guest either */ }
   }
 
   /** Whether this client has created the guest, who has not played yet. */

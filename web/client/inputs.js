@@ -1,10 +1,12 @@
 import { Requests } from './requests.js';
 
-const NONE = new Uint8Array(0);
 const HEAD = 13; // bytes of an input's frame before its payload
 export const VIEW_BYTES = 9; // added by a view time
 const MAX_AGES = 512; // inputs in an ages frame
 const MAX_HISTORY = 120, MAX_HISTORY_BYTES = 32 << 10; // of a buffer that still keeps replaced inputs
+
+/** @param {{payload: Uint8Array, view?: number}} input */
+const sizeOf = ({ payload, view }) => HEAD + payload.length + (view ? VIEW_BYTES : 0);
 
 /**
  * The inputs of one membership, numbered from 1 and buffered until they are durable. It is the only queue between
@@ -127,18 +129,18 @@ export class Inputs {
 
   /** The size in bytes of the next frame to send; 0 if there is none. */
   get due() {
-    if (this.requests.again.length > 0) return HEAD;
+    if (this.requests.again.length > 0) return sizeOf(this.requests.again[0]);
     if (this.cursor >= this.next) return 0;
     const input = this.kept[this.#at];
-    return HEAD + (input?.n === this.cursor ? input.payload.length + (input.view ? VIEW_BYTES : 0) : HEAD);
+    return input?.n === this.cursor ? sizeOf(input) : 2 * HEAD;
   }
 
   /**
    * Returns what to send next, {skip: [from, to]}, {input} or null, and counts it as sent.
    */
   take() {
-    const n = this.requests.again.shift();
-    if (n) return { input: { n, payload: NONE, request: true } };
+    const again = this.requests.again.shift();
+    if (again) return { input: { ...again, request: true } };
     if (this.cursor >= this.next) return null;
     const input = this.kept[this.#at], to = (input?.n ?? this.next) - 1;
     if (this.cursor <= to) {

@@ -247,7 +247,7 @@ export interface RoomEvents<M = any> {
   waiting: { code: number; reason: string; text: string; forMs: number };
   /**
    * The room rejected your input n: `refused` by its handler, `bad_request` if it fits none of the kind's routes, or
-   * `input_failed` if the handler failed on it.
+   * `input_failed` if the handler failed on it. With `answer_lost` and n 0, inputs from before a reload may not have arrived.
    */
   failed: { n: number; code: number; reason: string; text: string };
   /** Inputs from..to will never be applied: the input buffer overflowed and they were dropped. */
@@ -479,9 +479,9 @@ export interface Client {
   signInWith(path: string, init?: RequestInit): Promise<boolean>;
   /**
    * Ends this browser's session, or all of the player's, and reconnects as the player who was set aside, or as a new guest.
-   * A player without a login is set aside in turn, or stays if there is no other. Her other devices still lose her.
+   * It needs no accounts. A guest is gone for good, unless `keepGuest` is set or she trades places with one who is set aside.
    */
-  signOut(options?: { everywhere?: boolean }): Promise<void>;
+  signOut(options?: { everywhere?: boolean; keepGuest?: boolean }): Promise<void>;
   /** Removes this player's login at a provider, so that another player can take it. She stays on her devices, even without a login. */
   removeLogin(provider: string): Promise<void>;
   /** Gives this player's login at a provider to the player who was set aside last, and reconnects as her. If the server refuses, nothing has changed. */

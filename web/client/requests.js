@@ -1,19 +1,24 @@
 import { LimpetError } from './codes.js';
 
-/** The requests of one membership that have no response yet. */
+/** @typedef {{n: number, payload: Uint8Array, view?: number}} Request */
+
+/**
+ * The requests of one membership that have no response yet. Each is always sent whole, because a room that has lost it
+ * takes any copy for the first.
+ */
 export class Requests {
-  /** @type {Map<number, {resolve: (answer: any) => void, reject: (err: Error) => void}>} by number, the oldest first */
+  /** @type {Map<number, {request: Request, resolve: (answer: any) => void, reject: (err: Error) => void}>} by number, the oldest first */
   #open = new Map();
-  /** Numbers of the requests that the room has received, and whose responses it must resend. @type {number[]} */
+  /** The requests that the room has received, and whose responses it must resend. @type {Request[]} */
   again = [];
 
   get size() { return this.#open.size; }
 
-  /** @param {number} n @param {(answer: any) => void} resolve @param {(err: Error) => void} reject */
-  add(n, resolve, reject) { this.#open.set(n, { resolve, reject }); }
+  /** @param {Request} request @param {(answer: any) => void} resolve @param {(err: Error) => void} reject */
+  add(request, resolve, reject) { this.#open.set(request.n, { request, resolve, reject }); }
 
   /** Requests the responses again for all numbers below next. @param {number} next */
-  ask(next) { this.again = [...this.#open.keys()].filter((n) => n < next); }
+  ask(next) { this.again = [...this.#open.values()].map(({ request }) => request).filter(({ n }) => n < next); }
 
   /** Returns the number up to which no response is awaited, to send with request n. @param {number} n */
   answered(n) { return Math.min(n, ...this.#open.keys()) - 1; }

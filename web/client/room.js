@@ -2,9 +2,10 @@ import { encode, Mode, Payload, toBytes, listAges } from './codec.js';
 import * as Type from './frame-types.js';
 import { codeName, FULL, LimpetError, isRetryable } from './codes.js';
 import { bindMembers } from './containers.js';
-import { getGlobal, newInstance } from './globals.js';
+import { getGlobal, isHidden, newInstance } from './globals.js';
 import { Inputs, VIEW_BYTES } from './inputs.js';
 import { PendingJoins } from './joins.js';
+import { checkLeftovers, inDoubt, leftoversOf, requeue } from './leftovers.js';
 import { mismatches } from './mismatch.js';
 import { checkNames } from './names.js';
 import { payloadOf } from './payload.js';
@@ -27,7 +28,7 @@ const equal = (a, b) => a.length === b.length && a.every((v, i) => v === b[i]);
  * A membership in a room. It outlives connections. Properties that start with an underscore are private to the package.
  */
 export class Room extends View {
-  constructor(link, { kind, name, mode, filter, data, creation, reclaim, memo, memoFor, saved, limits }) {
+  constructor(link, { kind, name, mode, filter, data, choice, creation, reclaim, memo, memoFor, saved, replaces, limits }) {
     super(EVENTS, link); // see Client.#link
     bindMembers(this);
     this.kind = kind;
@@ -52,6 +53,12 @@ export class Room extends View {
     this._creation = creation; // until it has joined
     this._memoFor = memoFor;
     this._memo = memo;
+    this._choice = choice;
+    this._isTransferred = false;
+    this._replaces = replaces; // the stored membership of another join, which is left first
+    this._isReplaced = false; // this is such a membership
+    this._leftovers = undefined; // of the previous page, until the membership is resumed
+    this._storesInputs = false; // the stored membership has leftovers
     this._limits = limits;
     this._inputs = new Inputs(limits);
     this._at = { epoch: 0, seq: 0 }; // the last reliable message delivered
@@ -110,7 +117,8 @@ export class Room extends View {
       const payload = this._payload(data, this._link.inputLimit - 8 - (view ? VIEW_BYTES : 0));
       this._link.requested();
       if (this._next) throw new LimpetError(401, TRANSFERRED);
-      this._inputs.requests.add(this._inputs.push(payload, { request: true, view, at: this._link.env.now() }), resolve, reject);
+      const n = this._inputs.push(payload, { request: true, view, at: this._link.env.now() });
+      this._inputs.requests.add({ n, payload, view }, resolve, reject);
       this._pump();
       this._checkRate();
     });
@@ -204,6 +212,7 @@ export class Room extends View {
 
   // Reports whether a join of the same room has to wait because this one is being joined or left.
   _blocks(other) {
+    if (other._replaces === this) return this._unsettled;
     return other.state === 'joining' && this.id === other.id && this.name !== '' && this._memo?.storage === other._memo?.storage && this._unsettled;
   }
 
@@ -214,6 +223,27 @@ export class Room extends View {
     this._data = saved.data;
     this.name = saved.name;
     if (saved.at) this._at = saved.at;
+    if (this._choice) this._choice = { ...this._choice, settings: this._choice.settings ?? saved.choice?.settings };
+    this._inherit(saved);
+  }
+
+  _inherit(saved) {
+    this._isTransferred = Boolean(saved.transferred);
+    this._leftovers = checkLeftovers(saved.leftovers);
+    this._storesInputs = Boolean(this._leftovers);
+  }
+
+  // Sends what the previous page has not, and reports the inputs that may be lost. Without an epoch, the membership has ended.
+  _settleLeftovers(epoch) {
+    const leftovers = this._leftovers;
+    if (!leftovers) return;
+    this._leftovers = undefined;
+    if (epoch && !this._leaving) requeue({ unsent: leftovers.unsent.splice(0) }, this._inputs, this._link.env.now());
+    const lost = inDoubt(leftovers, epoch) + leftovers.unsent.length;
+    if (!lost) return;
+    const text = `${lost === 1 ? 'an input' : `${lost} inputs`} from before the reload may not have arrived`;
+    getGlobal('console')?.warn(`limpet: ${this.id}: ${text}`);
+    this.emit('failed', { n: 0, code: 401, reason: codeName(401), text });
   }
 
   // Continues with the token that another page has stored, if any, as a reload would. The caller must reconnect.
@@ -223,6 +253,7 @@ export class Room extends View {
     this._restartInputs('another page has used the membership');
     Object.assign(this, { _token: saved.token, _data: saved.data, _at: { epoch: 0, seq: 0 }, _fresh: true, _takenBack: true });
     this._sharing.at = { stateEpoch: 0, version: 0 };
+    this._inherit(saved);
     return true;
   }
 
@@ -277,7 +308,7 @@ export class Room extends View {
     this._stopTimers();
     this._sharing.drop();
     this._received = this._at.seq;
-    if (this._abandon() || this.state !== 'joined') return;
+    if ((!this._isReplaced && this._abandon()) || this.state !== 'joined') return;
     this.state = 'dropped';
     this._droppedAt = this._link.env.now();
     this._updateStatus();
@@ -311,9 +342,10 @@ export class Room extends View {
     this._emitAck();
     this._stopTimers();
     this._restartInputs(TRANSFERRED);
-    Object.assign(this, { epoch: 0, incarnation: 0, _at: { epoch: 0, seq: 0 }, _token: token, _handle: null, _next: { kind, name } });
+    this._settleLeftovers();
+    Object.assign(this, { epoch: 0, incarnation: 0, _at: { epoch: 0, seq: 0 }, _token: token, _handle: null, _next: { kind, name }, _isTransferred: true });
     this._sharing.at = { stateEpoch: 0, version: 0 };
-    this.save();
+    this._store();
     if (this._leaving) this._inputs.pushLeave(this._link.env.now());
     this._link.request(this);
   }
@@ -371,12 +403,13 @@ export class Room extends View {
     this._received = f.seq;
     this._count = f.count;
     this._inputs.attach(f.applied, f.durable);
+    this._settleLeftovers(f.epoch);
     this._reportAges();
     this._setStoreRunning(true);
     this._setPaused(false);
     this._clock.attached(this._next ? this._link.env.now() : this._link.sentAfter); // another room has its own clock
     this._expected = { n: 0, at: -Infinity };
-    this.save();
+    this._store();
     if (how === 'rewound') this._diverge(false);
     if (notify && moved) this.emit('moved', { host: f.host, epoch: f.epoch, from: before });
     const lost = how === 'joined' && f.from > 0; // messages that were sent while the join was retried
@@ -441,13 +474,25 @@ export class Room extends View {
   }
 
   /** Saves what a reload needs. The client also does so automatically. */
-  save() {
-    if (!this._token || this._leaving) return;
+  save() { this._store(true); }
+
+  // Invariant: an input is stored as unsent only as long as it is. A visible page stores none, which spares it a write for each.
+  _store(withInputs = this._link.isUnloading || isHidden()) {
+    if (!this._token || !this._memo || this.state === 'left') return;
+    const leftovers = this._leftovers ?? (withInputs ? leftoversOf(this._inputs, this.epoch) : undefined), leaving = Boolean(this._leaving);
+    if (leaving && !leftovers && this._storesInputs) this._memo.clear();
+    this._storesInputs = Boolean(leftovers);
+    if (leaving && !leftovers) return; // otherwise the next page completes the leave
     const { first } = this._unheard;
     const at = first ? { epoch: first.epoch, seq: first.seq - 1 } : this._at;
     const { kind, name } = this._next ?? this;
-    this._memo?.save({ token: this._token, data: this._data, name: this.name, room: `${kind}/${name}`, at });
+    this._memo.save({
+      token: this._token, data: this._data, name: this.name, room: `${kind}/${name}`, at,
+      choice: this._choice, transferred: this._isTransferred, leftovers, leaving,
+    });
   }
+
+  _inputsChanged() { if (this._storesInputs || this._link.isUnloading || isHidden()) this._store(); }
 
   // Handles the rejection of a join or a resume.
   _rejected(code, text, retryMs, retryIn) {
@@ -470,7 +515,8 @@ export class Room extends View {
       return;
     }
     if (this.state === 'joining' && this._token) { // the saved membership has ended: join with the original arguments
-      Object.assign(this, this._requested, { _token: null, _at: { epoch: 0, seq: 0 } });
+      Object.assign(this, this._requested, { _token: null, _at: { epoch: 0, seq: 0 }, _isTransferred: false });
+      this._settleLeftovers();
       this._key = { id: newInstance(), flags: this._key.flags & RECLAIM };
       this._memo?.clear();
       this._link.request(this);
@@ -504,6 +550,7 @@ export class Room extends View {
 
   // Queues the room if it has something to send.
   _pump() {
+    this._inputsChanged();
     if (this._due === 0) return;
     this._link.queue(this);
     this._watchAcks();
@@ -513,7 +560,11 @@ export class Room extends View {
   get _due() { return this._pauseTimer || this._handle === null ? 0 : this._inputs.due; }
 
   /** Returns the next frame, which counts as sent. */
-  _take() { return this._encode(this._inputs.take()); }
+  _take() {
+    const frame = this._encode(this._inputs.take());
+    this._inputsChanged();
+    return frame;
+  }
 
   // Tells a room that keeps the times of inputs how old the outstanding ones are.
   _reportAges() {
@@ -615,6 +666,7 @@ export class Room extends View {
 
   _ack(f) {
     this._inputs.acknowledge(f.applied, f.durable);
+    if (this._storesInputs) this._store();
     this._acked = true;
     if (!this._sharing.owed) this._emitAck();
     if (f.count > this._count) this._missed(f.count);

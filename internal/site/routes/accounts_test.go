@@ -276,6 +276,23 @@ func TestEachOriginHasItsOwnCookie(t *testing.T) {
 	})
 }
 
+func TestGuestSignsOutInEveryGame(t *testing.T) {
+	for _, hasAccounts := range []bool{false, true} {
+		simulate(t, func(c *cluster) {
+			secret := guest.NewSecret()
+			if hasAccounts {
+				c.startAccounts(new(atomic.Bool))
+				c.expect("POST /auth/sign-out", `200 {"guest":""}`, asGuest(secret))
+			} else {
+				c.startHost(handlers{"/who": who})
+			}
+			if next := c.exchange(secret, "/auth/sign-out?end-guest", ""); guest.Secret(next) == "" || guest.Secret(next) == secret {
+				t.Errorf("the guest %s continues as %q", secret, next)
+			}
+		})
+	}
+}
+
 func TestRacingGuestsGetOneUser(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		c.startAccounts(new(atomic.Bool))

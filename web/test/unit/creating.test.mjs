@@ -5,7 +5,7 @@ import { harness, say, storage } from './gateway.mjs';
 test('a created room is saved under its name, and another creation does not resume it', async () => {
   const persist = storage(), h = await harness();
   h.socket.up();
-  const creating = h.client.create('arena', { seats: 8 }, { persist });
+  const creating = h.client.create('arena', { seats: 8 }, { persist, data: 'hi' });
   h.socket.deliver(say.joined({ ref: h.socket.last('join').ref, token: 'mine' }));
   await creating;
   const reloaded = await harness();

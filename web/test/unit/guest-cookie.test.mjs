@@ -49,6 +49,31 @@ test('no new guest replaces the one in the cookie while the server is away or bu
   assert.equal(await admit(h), OLD);
 });
 
+for (const status of [200, 403, 404, 502]) {
+  test(`a guest who is made after status ${status} gives way to the one in the cookie`, async (t) => {
+    const route = Object.assign(inBrowser(t), { cookie: OLD, failure: () => new Response('<html>', { status }) }), h = await harness();
+    await admit(h);
+    const provisional = await admit(h);
+    assert.deepEqual([h.client.state, await admit(await harness())], ['open', `${provisional}.signed`]);
+    route.failure = null;
+    await h.comeBack({ guest: `${provisional}.signed` });
+    await settle();
+    assert.deepEqual([route.cookie, await admit(await harness())], [OLD, OLD]);
+  });
+}
+
+test('a guest who signs out is gone from the cookie too', async (t) => {
+  const route = Object.assign(inBrowser(t), { cookie: OLD }), h = await harness(), next = 'b'.repeat(32);
+  await admit(h);
+  h.client.close();
+  route.failure = () => new Response('', { status: 404 });
+  await assert.rejects(h.client.signOut());
+  route.failure = () => { route.failure = null; return Response.json({ guest: next }); };
+  await h.client.signOut();
+  globalThis.localStorage = storage();
+  assert.equal(await admit(await harness()), next);
+});
+
 test('a page that may only open WebSockets still plays', async (t) => {
   const route = Object.assign(inBrowser(t), { failure: blocked }), h = await harness();
   await admit(h);

@@ -30,7 +30,7 @@ test('a page that reloads after its member was led on comes to the next room', a
   const persist = storage();
   await (await harness()).join({}, { persist });
   const h = await harness();
-  const joining = h.client.join('arena', 'lobby', { persist });
+  const joining = h.client.join('arena', 'lobby', { persist, data: 'hi' });
   h.socket.up();
   h.socket.deliver(say.led({ ref: h.socket.last('resume').ref }));
   assert.equal(h.socket.last('resume').token, 'there');

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { harness, say, storage } from './gateway.mjs';
+import { harness, record, say, storage } from './gateway.mjs';
 
 test('a reload takes the membership up with a new instance and asks for full state', async () => {
   const persist = storage();
   const before = await harness();
   await before.join({ seq: 7 }, { persist });
   const after = await harness();
-  const joining = after.client.join('arena', 'lobby', { persist, data: 'other' });
+  const joining = after.client.join('arena', 'lobby', { persist, data: 'hi' });
   after.socket.up();
   const resume = after.socket.last('resume');
   assert.deepEqual({ ...resume, ref: 0 }, { is: 'resume', ref: 0, token: 'tok1', epoch: 0, seq: 0, data: 'hi' });
@@ -26,7 +26,7 @@ test('a saved position is used when asked for', async () => {
   before.socket.deliver(say.message(9, 'm'));
   room.save();
   const after = await harness();
-  after.client.join('arena', 'lobby', { persist, position: 'kept' });
+  after.client.join('arena', 'lobby', { persist, data: 'hi', position: 'kept' });
   after.socket.up();
   assert.deepEqual([after.socket.last('resume').epoch, after.socket.last('resume').seq], [1000, 9]);
 });
@@ -35,7 +35,7 @@ test('a saved membership that is over becomes a new join', async () => {
   const persist = storage();
   await (await harness()).join({}, { persist });
   const h = await harness();
-  const joining = h.client.join('arena', 'lobby', { persist });
+  const joining = h.client.join('arena', 'lobby', { persist, data: 'hi' });
   h.socket.up();
   h.socket.deliver(say.error({ ref: h.socket.last('resume').ref, code: 305 }));
   h.socket.deliver(say.joined({ ref: h.socket.last('join').ref, member: 77 }));
@@ -80,7 +80,97 @@ test('a client that was turned away for good leaves the place to a reload, which
   assert.equal(before.client.state, 'closed');
   await assert.rejects(before.client.join('arena', 'lobby'), { reason: 'not_authorized', text: 'the token has expired' });
   const h = await harness();
-  h.client.join('arena', 'lobby', { persist }).catch(() => {});
+  h.client.join('arena', 'lobby', { persist, data: 'hi' }).catch(() => {});
   h.socket.up();
   assert.equal(h.socket.last('resume').token, 'tok1');
+});
+
+/** Joins in a new page, and returns its client, the join and the resume that it has sent. */
+async function reload(options) {
+  const h = await harness(), joining = h.client.join('arena', 'lobby', { data: 'hi', ...options });
+  joining.catch(() => {});
+  h.socket.up();
+  return { h, joining, ref: h.socket.last('resume')?.ref };
+}
+
+for (const [what, other] of Object.entries({ data: { data: 'mage' }, settings: { settings: { password: 'x' } } })) {
+  test(`a join with other ${what} leaves the stored seat first`, async () => {
+    const persist = storage();
+    await (await harness()).join({}, { persist });
+    const { h, joining } = await reload({ persist, ...other });
+    await h.comeBack();
+    h.socket.deliver(say.joined({ ref: h.socket.last('resume').ref, how: 'gap' }));
+    assert.deepEqual([h.socket.last('leave').n, h.socket.all('join')], [1, []]);
+    h.socket.deliver(say.left(300));
+    assert.equal(h.socket.last('join').data, other.data ?? 'hi');
+    h.socket.deliver(say.joined({ ref: h.socket.last('join').ref, member: 77, token: 'new' }));
+    assert.equal((await joining).member, 77);
+    const again = await reload({ persist, ...other });
+    again.h.socket.deliver(say.joined({ ref: again.ref, member: 77, how: 'gap' }));
+    assert.equal((await again.joining).member, 77);
+  });
+}
+
+test('a reload sends the inputs that were never sent, once', async () => {
+  const persist = storage(), before = await harness(), room = await before.join({}, { persist });
+  before.socket.die();
+  room.send('move');
+  room.request('buy').catch(() => {});
+  before.client.close();
+  (await reload({ persist })).h.client.close(); // before the response
+  const { h, joining, ref } = await reload({ persist });
+  h.socket.deliver(say.joined({ ref, how: 'gap', token: 'tok2' }));
+  const events = record(await joining);
+  await h.clock.pass(0);
+  assert.deepEqual([h.socket.last('input').payload, h.socket.last('request').payload, events.of('failed')], ['move', 'buy', []]);
+  const next = await reload({ persist }); // the page has crashed
+  next.h.socket.deliver(say.joined({ ref: next.ref, how: 'gap' }));
+  assert.deepEqual(next.h.socket.inputs(), []);
+});
+
+test('an input that is sent after a save is not sent again', async () => {
+  const persist = storage(), before = await harness(), room = await before.join({}, { persist });
+  before.socket.die();
+  room.send('move');
+  room.save();
+  await before.clock.pass(250);
+  before.socket.up();
+  before.socket.deliver(say.joined({ ref: before.socket.last('resume').ref, how: 'resumed' }));
+  const { h, ref } = await reload({ persist });
+  h.socket.deliver(say.joined({ ref, how: 'gap' }));
+  assert.deepEqual([before.socket.inputs(), h.socket.inputs()], [[1], []]);
+});
+
+for (const [what, { acked, epoch, ended, lost }] of Object.entries({
+  'without an ack': { lost: 1 },
+  'that the room has applied': { acked: true, lost: 0 },
+  'that a crash may have undone': { acked: true, epoch: 1001, lost: 1 },
+  'of a membership that has ended': { ended: true, lost: 1 },
+})) {
+  test(`a reload reports ${lost} for an input ${what}`, async (t) => {
+    t.mock.method(console, 'warn', () => {});
+    const persist = storage(), before = await harness(), room = await before.join({}, { persist });
+    if (ended) before.socket.die();
+    room.send('move');
+    if (acked) before.socket.deliver(say.ack(1, 0));
+    before.client.close();
+    const { h, joining, ref } = await reload({ persist });
+    if (ended) h.socket.deliver(say.error({ ref, code: 305 }));
+    h.socket.deliver(say.joined({ ref: h.socket.last('join')?.ref ?? ref, epoch }));
+    await h.clock.pass(100); // the page adds its listeners late
+    const events = record(await joining);
+    await h.clock.pass(0);
+    assert.deepEqual([events.of('failed').map((f) => f.reason), h.socket.inputs()], [Array(lost).fill('answer_lost'), []]);
+  });
+}
+
+test('the next page completes a leave, behind the inputs', async () => {
+  const persist = storage(), before = await harness(), room = await before.join({}, { persist });
+  before.socket.die();
+  room.send('loot');
+  room.leave();
+  before.client.close();
+  const { h, ref } = await reload({ persist });
+  h.socket.deliver(say.joined({ ref, how: 'gap' }));
+  assert.deepEqual([h.socket.last('input').payload, h.socket.last('leave').n], ['loot', 2]);
 });

@@ -31,7 +31,7 @@ test('after a break the room is asked again for answers that are missing', async
   await h.clock.pass(1_000);
   h.socket.up();
   h.socket.deliver(say.joined({ ref: h.socket.last('resume').ref, how: 'rewound', applied: 2, durable: 2, epoch: 1001 }));
-  assert.deepEqual(h.socket.all('request').map(({ n, payload }) => [n, payload]), [[1, ''], [2, ''], [3, 'late']]);
+  assert.deepEqual(h.socket.all('request').map(({ n, payload }) => [n, payload]), [[1, 'had'], [2, 'lost'], [3, 'late']]);
   h.socket.deliver(say.answer(1, 0, '1'), say.answer(2, 401, 'gone'), say.answer(3, 0, '3'));
   await settle();
   assert.deepEqual([had, lost, late], [[1], ['answer_lost: gone'], [3]]);

@@ -52,6 +52,22 @@ test('two clients of one page each keep a seat of their own', async (t) => {
   assert.deepEqual((await both()).map((h) => h.resumed), ['left', 'right']);
 });
 
+test('each join of a page finds its own seat, in any order', async (t) => {
+  inTab(t);
+  const play = (name) => visit(name, 'arena', 'lobby', { data: name });
+  close(await play('ann'), await play('bob'));
+  assert.deepEqual([(await play('bob')).resumed, (await play('ann')).resumed], ['bob', 'ann']);
+});
+
+test('a seat that a transfer has given comes back by name, with any data', async (t) => {
+  inTab(t);
+  const h = await visit('first', 'arena', 'lobby', { data: 'knight' });
+  h.socket.deliver(say.led({ handle: 5, kind: 'match', name: 'x7', token: 'led' }));
+  close(h);
+  close(await visit('second', 'match', 'x7'));
+  assert.equal((await visit('third', 'match', 'x7')).resumed, 'second');
+});
+
 test('a seat that was taken while the last one was being left is found again', async (t) => {
   inTab(t);
   const first = await visit('old', 'arena');

@@ -28,7 +28,7 @@ namespace Limpet
         readonly ClientOptions limits;
         readonly EventQueue events;
         readonly List<BufferedInput> kept = new List<BufferedInput>(), unanswered = new List<BufferedInput>();
-        readonly Queue<long> askAgain = new Queue<long>(); // applied requests whose answers are missing
+        readonly Queue<BufferedInput> askAgain = new Queue<BufferedInput>(); // applied requests whose answers are missing
         long next = 1, cursor = 1, sent, bytes;
 
         public Inputs(ClientOptions limits, EventQueue events) => (this.limits, this.events) = (limits, events);
@@ -118,7 +118,7 @@ namespace Limpet
             if (n < 1 || n > next) return;
             cursor = n;
             askAgain.Clear();
-            foreach (BufferedInput request in unanswered.Where(r => r.N < n)) askAgain.Enqueue(request.N);
+            foreach (BufferedInput request in unanswered.Where(r => r.N < n)) askAgain.Enqueue(request);
         }
 
         /// <summary>Completes the unanswered requests in a range of numbers.</summary>
@@ -134,7 +134,7 @@ namespace Limpet
         /// <summary>Returns the next frame, which then counts as sent, or null.</summary>
         public byte[] Take(long handle)
         {
-            if (askAgain.Count > 0) return Encode(handle, new BufferedInput { Type = FrameType.Request, N = askAgain.Dequeue() });
+            if (askAgain.Count > 0) return Encode(handle, askAgain.Dequeue());
             if (cursor >= next) return null;
             int i = kept.Count;
             while (i > 0 && kept[i - 1].N >= cursor) i--;

@@ -192,9 +192,9 @@ namespace Limpet
 
         /// <summary>
         /// Ends this device's session, or all of the player's, and continues as the player whom a switch has set aside, or
-        /// as a new guest. A player without a login is set aside in turn, or stays if there is no other.
+        /// as a new guest. A guest is gone for good, unless she trades places with one who is set aside.
         /// </summary>
-        public Task SignOut(bool everywhere = false) => SignInWith(everywhere ? "/auth/sign-out?everywhere" : "/auth/sign-out", null);
+        public Task SignOut(bool everywhere = false) => SignInWith(everywhere ? "/auth/sign-out?everywhere" : "/auth/sign-out?end-guest", null);
 
         /// <summary>Removes the player's login at a provider, so that another player can take it. She stays on her devices.</summary>
         public Task RemoveLogin(string provider) => SignInWith("/auth/remove-login?provider=" + Uri.EscapeDataString(provider), null);

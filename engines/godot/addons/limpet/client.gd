@@ -237,9 +237,9 @@ func sign_in_with(path: String, proof: String, switch_user: bool = false) -> Lim
 
 
 ## Ends this device's session, or all of the player's, and continues as the player whom a switch has set aside, or as a new
-## guest. A player without a login is set aside in turn, or stays if there is no other. The result may have an error.
+## guest. A guest is gone for good, unless she trades places with one who is set aside. The result may have an error.
 func sign_out(everywhere: bool = false) -> LimpetMessage:
-	return await sign_in_with("/auth/sign-out?everywhere" if everywhere else "/auth/sign-out", "")
+	return await sign_in_with("/auth/sign-out?everywhere" if everywhere else "/auth/sign-out?end-guest", "")
 
 
 ## Removes the player's login at a provider, so that another player can take it. She stays on her devices. The result may

@@ -37,7 +37,7 @@ var _max_count: int
 var _max_bytes: int
 var _kept: Array[Entry] = []
 var _unanswered: Array[Entry] = []
-var _ask_again: Array[int] = [] # applied requests whose answers are missing
+var _ask_again: Array[Entry] = [] # applied requests whose answers are missing
 var _next := 1
 var _cursor := 1
 var _sent: int
@@ -120,7 +120,7 @@ func rewind(n: int) -> void:
 	_ask_again.clear()
 	for request in _unanswered:
 		if request.n < n:
-			_ask_again.append(request.n)
+			_ask_again.append(request)
 
 
 ## Removes and returns the unanswered requests in a range of numbers.
@@ -134,8 +134,7 @@ func take_requests(from: int = 1, to: int = 1 << 53) -> Array[Entry]:
 ## Returns the next frame, which then counts as sent, or no bytes.
 func take(handle: int) -> PackedByteArray:
 	if _ask_again:
-		var again := Entry.new(Frames.Type.REQUEST)
-		again.n = _ask_again.pop_front()
+		var again: Entry = _ask_again.pop_front()
 		return _encode(handle, again)
 	if _cursor >= _next:
 		return PackedByteArray()
