@@ -328,7 +328,7 @@ func TestScriptedSeatIsSoughtOnlyIfThereIsOne(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		wantSearches(0)
-		s.wantOneSeat(first, s.sit(s.newCall("ann", wire.ModeAny, "", wire.JoinReclaim), 0, 0), "back")
+		s.wantOneSeat(first, s.sit(s.newCall("ann", wire.ModeAny, "hide", wire.JoinReclaim), 0, 0), "back")
 		wantSearches(1)
 	})
 }
