@@ -172,11 +172,18 @@ type Stateful interface {
 }
 
 // Upgrader is implemented by handlers that migrate state saved by an older
-// build. Upgrade fills the value that State returns from a state that was saved
-// with the lower [Kind.StateVersion] from, which is 0 if none was set. decode
-// decodes the old state into a pointer to any compatible type, and may be
-// called more than once. Data that no call has a place for fails the rehearsal,
+// build. Upgrade converts what has changed since the lower [Kind.StateVersion]
+// from, which is 0 if none was set, into the value that State returns. decode
+// decodes the old state into a pointer to any compatible type, which needs only
+// the fields that have changed. It may be called more than once.
+//
+// A field that has the same name and type in both versions is carried over, unless
+// Upgrade reads its old value. A list or a map is carried over only as a whole.
+// The rehearsal fails if Upgrade empties such a field, or if data has no place,
 // unless [Kind.Obsolete] names it.
+//
+// Upgrade must only change its handler: to find out what it reads, a room also
+// calls it on other handlers, and with other values.
 //
 // If Upgrade returns an error, the room is unavailable and its checkpoint is
 // left unchanged. Without an Upgrader, older state is decoded as if it had the
@@ -187,15 +194,18 @@ type Upgrader interface {
 
 // Downgrader is implemented by handlers that support rolling back an upgrade.
 // Downgrade returns the state in the format of version to, which is
-// [Kind.StateVersion] minus one. Until the rollout is confirmed with "limpet
-// rollout --confirm", checkpoints, migrations and handovers use that format.
+// [Kind.StateVersion] minus one. The result needs only the fields that have
+// changed: those that Downgrade does not read are carried over.
+//
+// Until the rollout is confirmed with "limpet rollout --confirm", checkpoints,
+// migrations and handovers use that format.
 // The previous build reads it directly. Each save also tries Upgrade on a new
 // handler. If that does not restore the state, the state itself is saved too, so
 // only a rollback loses what the older format cannot hold.
 //
 // The returned value is encoded immediately, like the value of State. Downgrade
-// must not modify the state. If it returns an error, the checkpoint is not
-// stored, as if encoding had failed.
+// must not modify anything, and is also called with other values in the state. If
+// it returns an error, the checkpoint is not stored, as if encoding had failed.
 type Downgrader interface {
 	Downgrade(to uint32) (any, error)
 }

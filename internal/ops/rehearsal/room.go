@@ -18,11 +18,11 @@ import (
 //
 // Lost names the data that the build has no place for, as Kind.Obsolete accepts it:
 //
-//   - "State.Players.Gold" is a field that is gone, or whose new type would round it. The path has the saved names, without map keys and indexes.
+//   - "State.Players.Gold" is a field that is gone, that Upgrade empties, or whose new type would round it. The path has the saved names, without map keys and indexes.
 //   - "State.Slots[3:]" is the end of an array that has become shorter.
 //   - "State.Pet.(mygame/game.Dog)" is a value in an interface, whose type the build lacks.
 //   - "constant Sword" is a saved value of one of Kind.Constants, which would mean something else.
-//   - "State" is the whole state, if the handler has no State method or the durability is None, or if Upgrade never decodes it.
+//   - "State" is the whole state, if the handler has no State method or the durability is None, or if Upgrade reads none of it.
 //   - "message Credit" is a message that has no route.
 //   - "task survey" is a pending task that has no function.
 //   - "alarms" are lost if the handler has no Timer method.

@@ -80,5 +80,6 @@ func (t *Tally) Advice() string {
 		byKind[n.kind] = append(byKind[n.kind], n.data)
 	}
 	return "Keep the old name (a field's in a tag such as `json:\"Old,renamed\"`), type and constants, or increase " +
-		"Kind.StateVersion and implement Upgrade. If the loss is intended, add the name to Kind.Obsolete:" + obsoleteLines(byKind)
+		"Kind.StateVersion and implement Upgrade. If the field still exists, Upgrade has left it empty: let it copy the field, and not " +
+		"assign the whole state. If the loss is intended, add the name to Kind.Obsolete:" + obsoleteLines(byKind)
 }

@@ -73,7 +73,10 @@ func draftOf(k *rooms.Kind, s savedState, version uint32) (*Draft, gamedata.Loss
 	if err := d.game.make(*k); err != nil {
 		return nil, nil, err
 	}
-	lost, err := d.game.upgradeState(k, s, version)
+	trial, lost, err := d.game.tryUpgrade(k, s, version)
+	if trial != nil {
+		d.game = *trial.game
+	}
 	return d, lost, err
 }
 

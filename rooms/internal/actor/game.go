@@ -25,6 +25,8 @@ type game struct {
 	moment  mirror.Moment // counts the calls of the handler
 
 	lastType string // of the route that was called last
+
+	downgrades *downgradeNotes // nil until Downgrade is called
 }
 
 func (g *game) make(kind rooms.Kind) (err error) {

@@ -19,7 +19,7 @@ type newerState struct {
 	Version uint32       `cbor:"1,keyasint"`
 	State   rawState     `cbor:"2,keyasint"`
 	Marks   *codec.Marks `cbor:"3,keyasint"`
-	Only    []string     `cbor:"4,keyasint,omitempty"` // names the data that saved.State lacks
+	Only    []string     `cbor:"4,keyasint,omitempty"` // names what the way to saved.State and back changes
 }
 
 // encodeNewer returns saved.Newer for a state that is saved in the given version. It counts as a call of the handler.
@@ -41,13 +41,13 @@ func (r *Room) encodeNewer(version uint32) (_ *newerState, err error) {
 		return nil, err
 	}
 	newer := &newerState{Version: k.StateVersion, State: own.cbor, Marks: own.marks}
-	switch again, err := r.upgraded(older, version); {
+	switch again, err := r.upgraded(older.savedState, version); {
 	case err != nil: // the rehearsal reports it
 		newer.Only = []string{stateName}
 	case bytes.Equal(own.cbor, again.cbor) && own.marks.Equal(*again.marks):
 		return nil, nil
 	default:
-		newer.Only = r.game.form.Differences(own.cbor, again.cbor)
+		newer.Only = r.game.form.Losses(own.cbor, again.cbor, older.form)
 	}
 	return newer, nil
 }

@@ -34,7 +34,7 @@ func (c *conversions) excuse(ctx context.Context, store snapshot.Store, k rooms.
 	if err := c.scan(ctx, store); err != nil || c.highest[k.Name] < k.StateVersion {
 		return err
 	}
-	r.Warning = "Upgrade does not read " + strings.Join(r.Lost, ", ")
+	r.Warning = "Upgrade does not keep " + strings.Join(r.Lost, ", ")
 	r.OK, r.Error, r.Lost = true, "", nil
 	return nil
 }
