@@ -2,7 +2,6 @@ package route
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
@@ -11,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/limpet-games/limpet/internal/state/gotype"
+	"github.com/limpet-games/limpet/rooms/internal/gamedata"
 )
 
 // TypeField is the JSON field that holds the name of a value's type.
@@ -109,7 +109,7 @@ func typeFieldOf(t reflect.Type) string {
 	if object.Rest == nil {
 		return ""
 	}
-	if rest := reflect.New(object.Rest.Type); json.Unmarshal([]byte(typePrefix+`T"}`), rest.Interface()) != nil {
+	if rest := reflect.New(object.Rest.Type); gamedata.Decode(Trial{Data: []byte(typePrefix + `T"}`)}, rest.Interface(), "", nil) != nil {
 		return object.Rest.GoName
 	}
 	return ""
