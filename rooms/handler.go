@@ -210,10 +210,18 @@ type Downgrader interface {
 	Downgrade(to uint32) (any, error)
 }
 
-// Stopper is implemented by handlers that need cleanup. Stop is called when the
-// room stops on this host because it is empty, was closed, or migrates.
+// Stopper is implemented by handlers that need cleanup, or a last word. Stop is called
+// when the room stops on this host because it is empty, migrates, or ends. If it is
+// [Ending], Stop can still [Send] what the room holds to other rooms.
 type Stopper interface {
 	Stop(r Room)
+}
+
+// Ending reports whether the room is ending for good: it has been closed, has expired
+// after [Kind.KeepFor], or is empty and has the durability [None].
+func Ending(r Room) bool {
+	e, ok := r.(interface{ Ending() bool })
+	return ok && e.Ending()
 }
 
 // Drainer is implemented by handlers that can delay their room's migration

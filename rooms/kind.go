@@ -80,8 +80,8 @@ type Kind struct {
 	// PerUser gives each user one room of this kind, which only that user can
 	// join, such as a profile. Its ID is [UserRoom], and clients join it without a
 	// name. Anonymous players are rejected. Such rooms are never listed or found
-	// by matchmaking. Only their user's join or transfer, or the backend, creates
-	// them.
+	// by matchmaking. Their user's join or transfer creates them, and so do the
+	// backend and a message from a room in which she has played.
 	PerUser bool
 
 	// --- Lifetimes and buffers ---
@@ -95,9 +95,10 @@ type Kind struct {
 	// [Ticker]. "limpet stop" stops such a room until the next player joins.
 	EmptyAfter time.Duration
 	// KeepFor is how long an empty room is kept in the store, at least 1 s. After
-	// that the room ends, and a join creates a new room with the same name. The
-	// default is the host's --keep-rooms flag, whose default is [ForEver]. A room
-	// with an alarm is kept; see [SetAlarm].
+	// that the room is loaded once more: its timers fire, and it closes, so that
+	// [Stopper.Stop] can pay out what it holds. A join then creates a new room with
+	// the same name. The default is the host's --keep-rooms flag, whose default is
+	// [ForEver]. A room is kept until its timers are due, and while it has an alarm.
 	KeepFor time.Duration
 	// ResumeMessages and ResumeBytes limit the reliable messages that the room
 	// keeps for members that reconnect. ResumeMessages is 1 to 1,048,576, default
@@ -134,7 +135,7 @@ type Kind struct {
 	// MaxSpectators is the number of spectators that a room accepts: at most
 	// 100,000; default 0. Spectators take no seat, may enter a locked room, and
 	// cannot send. They receive the shared state without its [Own] entries, and the
-	// messages sent to All or AllBut. They are not members, but must pass the
+	// messages sent to All, or to AllBut another user. They are not members, but must pass the
 	// checks of the join; see [OnSpectate].
 	//
 	// Watching loads a room and keeps it loaded, but never creates one. A spectator's
@@ -258,6 +259,9 @@ func (k Kind) Checked() (Kind, error) {
 	}
 	if k.CreatedBy > Clients|Backend|Rooms {
 		return k, fmt.Errorf("kind %s: CreatedBy is %d, want rooms.Clients or rooms.Backend or rooms.Rooms", k.Name, k.CreatedBy)
+	}
+	if err := route.CheckCreating(k.Routes, k.CreatedBy&Rooms != 0 && !k.PerUser && len(k.Names) == 0); err != nil {
+		return k, fmt.Errorf("kind %s: %w", k.Name, err)
 	}
 	if len(k.Names) > maxNames || len(k.Names) > 0 && k.PerUser {
 		return k, fmt.Errorf("kind %s: Names: want at most %d, and none with PerUser", k.Name, maxNames)

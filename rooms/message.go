@@ -14,7 +14,8 @@ import (
 // is durable, and waits for as long as the target is unreachable, even if the
 // sender closes. It starts a target that is only in the store. If the target
 // has ended or has never existed, the message fails with [ErrNoRoom], unless
-// [Kind.CreatedBy] lets [Rooms] create it.
+// it is meant to create it; see [Rooms]. It also creates the [UserRoom] of a user
+// who has none yet, if she is or was a member of the sender.
 //
 // Every message has exactly one outcome, a reply or an error, which the sender
 // receives later with [OnReply]. So to move an item, remove it when Send succeeds,

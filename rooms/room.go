@@ -35,7 +35,8 @@ type Room interface {
 	// Len returns the number of members, including disconnected ones.
 	Len() int
 
-	// All, AllBut and Only select the recipients of a message.
+	// All, AllBut and Only select the recipients of a message. AllBut also leaves out
+	// m's user, in her other tabs and as a spectator.
 	All() Audience
 	AllBut(m Member) Audience
 	Only(m ...Member) Audience
@@ -84,8 +85,8 @@ type Room interface {
 	// A private room can still be joined by name, unless the backend has created it
 	// and issued a ticket for it.
 	//
-	// A new room is private, unless quick play or a join by name has created it, or
-	// a [Transfer] with To.Find or To.Name.
+	// A new room is private, unless quick play or a [Transfer] with To.Find has
+	// created it, or the backend has asked for a public one.
 	SetPrivate(private bool)
 	// Kick removes a member and calls Leave for it. The player receives at most
 	// 256 bytes of reason.

@@ -95,8 +95,8 @@ func OnMessage[H Handler, In, Out any](f func(h H, r Room, from string, in In) (
 // OnReply returns a route for the outcomes of this room's messages of type In. f is
 // called exactly once for each successful [Send], when the outcome is durable in the
 // target. It receives the message as it was sent, and its reply or its error. For
-// types without such a route, and after the room has closed, replies are discarded
-// and errors are logged.
+// types without such a route, and after the room has closed, replies are discarded,
+// and a message that has failed is kept for the operator as a failed call.
 //
 // An error is definite: the target has rejected the message or will never see it. It
 // is a [*Refusal] if the target returned one, [ErrNoRoom], or another error that says

@@ -43,6 +43,8 @@ type table struct {
 func (t *table) State() any       { return &t.state }
 func (t *table) Shared() api.View { return &t.state }
 
+func (t *table) Start(r api.Room, _ api.Start) { r.SetPrivate(false) } // for the lobby's page
+
 func (t *table) move(r api.Room, _ api.Member, m Move) (int, error) { return t.command(r, m) }
 
 func (t *table) command(api.Room, Move) (int, error) {

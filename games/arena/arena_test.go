@@ -267,6 +267,7 @@ type stillRoom struct {
 func (s *stillRoom) Rand() *rand.Rand                   { return s.rnd }
 func (s *stillRoom) Member(rooms.MemberID) rooms.Member { return s }
 func (s *stillRoom) SetLabels(map[string]string)        {}
+func (s *stillRoom) SetPrivate(bool)                    {}
 func (s *stillRoom) ID() rooms.MemberID                 { return 1 }
 func (s *stillRoom) User() string                       { return "" }
 func (s *stillRoom) Claims() []byte                     { return nil }

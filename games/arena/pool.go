@@ -33,6 +33,9 @@ func (g *pool) Start(r rooms.Room, why rooms.Start) {
 	for len(g.state.Pool.Shells) < restShells {
 		g.newShell(r)
 	}
+	if why.Why == rooms.Created {
+		r.SetPrivate(false) // also if a link has created the pool
+	}
 	if why.Why == rooms.Restored {
 		for _, p := range g.state.Pool.Players {
 			p.Budget = stepBudget

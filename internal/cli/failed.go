@@ -18,7 +18,7 @@ import (
 func runFailed(ctx context.Context, args []string, std Streams) int {
 	var retry, force, discard string
 	return roomCommand(ctx, args, std, "failed", "KIND/ROOM",
-		"Lists a room's timers, replies and results whose calls have failed and wait for a retry. Starts the room if necessary.",
+		"Lists a room's timers, replies, results and messages that have failed and wait for a retry. Starts the room if necessary.",
 		func(f *flags.Set) {
 			f.String(&retry, "retry", "", "ID", "retry this call now, or all; needs the drain role", checkCall)
 			f.String(&force, "force", "", "ID", "run this call, or all, without the fields that the build lacks; needs the destroy role", checkCall)
@@ -64,10 +64,16 @@ func printFailed(out io.Writer, room, done string, calls []api.FailedCall) error
 	default:
 		fmt.Fprintln(w, "ID\tMETHOD\tFOR\tSINCE\tFAILURES\tNEXT RETRY")
 		for _, c := range calls {
-			fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%d\t%s\n", c.ID, c.Method, display.Printable(c.Name), c.Since.Local().Format(time.DateTime), c.Failures,
-				c.Retry.Local().Format(time.TimeOnly))
+			next := c.Retry.Local().Format(time.TimeOnly)
+			if c.Retry.IsZero() {
+				next = "with --retry"
+			}
+			fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%d\t%s\n", c.ID, c.Method, display.Printable(c.Name), c.Since.Local().Format(time.DateTime), c.Failures, next)
 		}
 		for _, c := range calls {
+			if c.Outcome != "" {
+				fmt.Fprintf(w, "%d is a message that has %s\n", c.ID, display.Printable(c.Outcome))
+			}
 			if c.Unreadable != "" {
 				fmt.Fprintf(w, "%d waits for a build that can read it: %s\n", c.ID, display.Printable(c.Unreadable))
 				fmt.Fprintf(w, "  to run it without those fields, add --force %d\n", c.ID)

@@ -12,6 +12,8 @@ const (
 	maxName   = 64 // wire.MaxRoomNameLen
 	nameChars = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_."
 
+	hashPrefix = "user~"
+
 	// The form of a guest ID; see package guest.
 	guestPrefix = "guest~"
 	guestChars  = "abcdefghijklmnopqrstuvwxyz234567"
@@ -27,7 +29,7 @@ func Name(user string) string {
 		return user
 	}
 	sum := sha256.Sum256([]byte(user))
-	return "user~" + hex.EncodeToString(sum[:16])
+	return hashPrefix + hex.EncodeToString(sum[:16])
 }
 
 // isPlain excludes '~', which marks derived names, and the names that a URL's path cannot hold.
@@ -43,7 +45,8 @@ func isGuest(user string) bool {
 // Owns reports whether a room (KIND/NAME) has the name of a user's room. An anonymous player owns none.
 func Owns[ID ~string](room ID, user string) bool {
 	_, name, _ := strings.Cut(string(room), "/")
-	return user != "" && name == Name(user)
+	mayMatch := name == user || strings.HasPrefix(name, hashPrefix)
+	return user != "" && mayMatch && name == Name(user)
 }
 
 // Refusal returns the reason why a user may not enter a room that the user does not own.

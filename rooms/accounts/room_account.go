@@ -65,7 +65,7 @@ func accountKind() rooms.Kind {
 			rooms.OnCommand((*accountRoom).read), rooms.OnCommand((*accountRoom).link), rooms.OnReply((*accountRoom).claimed),
 			rooms.OnCommand((*accountRoom).open), rooms.OnCommand((*accountRoom).end), rooms.OnCommand((*accountRoom).deleted),
 			rooms.OnCommand((*accountRoom).marked), rooms.OnCommand((*accountRoom).confirm), rooms.OnCommand((*accountRoom).unlink),
-			rooms.OnMessage((*accountRoom).moved),
+			rooms.OnMessage((*accountRoom).moved), unheeded[releaseLogin](),
 		},
 	}
 }

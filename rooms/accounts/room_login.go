@@ -30,12 +30,18 @@ type (
 // loginMoved tells an account's room that the sender now names another user.
 type loginMoved struct{}
 
+// unheeded returns the route for the outcome of a message whose target may be gone, which is just as good.
+func unheeded[In any]() rooms.Route {
+	return rooms.OnReply(func(rooms.Handler, rooms.Room, string, In, any, error) {})
+}
+
 func loginKind() rooms.Kind {
 	return rooms.Kind{
 		Name: signin.LoginKind, CreatedBy: rooms.Rooms, New: func() rooms.Handler { return &loginRoom{} },
 		Routes: []rooms.Route{
 			noPlayers,
-			rooms.OnMessage((*loginRoom).claim), rooms.OnMessage((*loginRoom).release), rooms.OnMessage((*loginRoom).owner),
+			rooms.Creating(rooms.OnMessage((*loginRoom).claim)), rooms.OnMessage((*loginRoom).release), rooms.OnMessage((*loginRoom).owner),
+			unheeded[loginMoved](),
 		},
 	}
 }

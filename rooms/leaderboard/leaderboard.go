@@ -21,6 +21,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"strconv"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -213,6 +214,14 @@ func (b *Board) shardKind() string { return b.config.Name + ".shard" }
 func (b *Board) shardOf(user string) int {
 	mixed := uint64(crc32.ChecksumIEEE([]byte(user))) * 0x9e3779b97f4a7c15 >> 32 // a CRC alone is linear
 	return int(mixed * uint64(len(b.shards)) >> 32)
+}
+
+// mayReplace reports whether a stored layout differs from the board's only in a schedule that has not begun. All its
+// scores are in season 1 then, as under any other.
+func (b *Board) mayReplace(stored string, now time.Time) bool {
+	_, from, _ := strings.Cut(stored, " from ")
+	start, err := time.Parse(time.RFC3339, from)
+	return err == nil && start.After(now) && strings.HasPrefix(stored, fmt.Sprintf("%d shards, ", len(b.shards)))
 }
 
 // layout describes the settings on which stored entries depend.

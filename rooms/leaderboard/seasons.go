@@ -10,10 +10,10 @@ import (
 // Seasons is the schedule on which a board starts empty again. Set Start, and one of Days,
 // Months and Every. With the zero value, season 1 lasts for ever.
 //
-// A board that has scores may change from Every to the same length in Days. A shard erases
-// the seasons beyond Keep at its next score.
+// A board that has scores may change its schedule until Start, and later from Every to the
+// same length in Days. A shard erases the seasons beyond Keep at its next score.
 type Seasons struct {
-	Start  time.Time     // of season 1, which also takes any earlier scores
+	Start  time.Time     // of season 1, which also takes any earlier scores; at most a year from now
 	Every  time.Duration // fixed length, which ignores daylight saving time: at least 1 s
 	Months int           // length in calendar months of Start's location; Start's day must be at most 28
 	Keep   int           // number of ended seasons whose results are kept: 1 to 100; default 3

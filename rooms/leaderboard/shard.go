@@ -30,10 +30,22 @@ type shard struct {
 
 func (s *shard) State() any { return &s.state }
 
+// CheckProgram refuses a Start that is so far away that it must be a mistake.
+func (s *shard) CheckProgram(_ []rooms.Kind, now time.Time) error {
+	if start := s.board.config.Seasons.Start; start.After(now.AddDate(1, 0, 0)) {
+		return fmt.Errorf("the first season would not end before %s: set Seasons.Start to the day on which it has begun, or begins",
+			start.Format(time.DateOnly))
+	}
+	return nil
+}
+
 // Start panics if the board's layout has changed, which fails the build's rehearsal. Running on would
 // give wrong ranks. A shard that the board no longer has must not prevent going back.
 func (s *shard) Start(r rooms.Room, why rooms.Start) {
 	s.number, _ = strconv.Atoi(r.Name()) // Kind.Names has only numbers
+	if s.board.mayReplace(s.state.Layout, r.Now()) {
+		s.state.Layout = s.board.layout()
+	}
 	if stored, now := s.state.Layout, s.board.layout(); stored != "" && stored != now && s.number < len(s.board.shards) {
 		panic(fmt.Sprintf("leaderboard %s has scores for %q, but this build has %q: change it back, or give the board a new name",
 			s.board.config.Name, stored, now))

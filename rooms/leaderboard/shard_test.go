@@ -16,7 +16,26 @@ import (
 // firstShard is as much of a room as a shard's Start needs.
 type firstShard struct{ rooms.Room }
 
-func (firstShard) Name() string { return "0" }
+func (firstShard) Name() string   { return "0" }
+func (firstShard) Now() time.Time { return time.Date(2027, 1, 9, 0, 0, 0, 0, time.UTC) }
+
+func TestScheduleThatHasNotBegun(t *testing.T) {
+	board := func(start time.Time) *Board {
+		return New(Config{Name: "wins", Seasons: Seasons{Start: start, Days: 7}})
+	}
+	now := firstShard{}.Now()
+	far, near := &shard{board: board(now.AddDate(3, 0, 0))}, &shard{board: board(now.AddDate(0, 0, -5))}
+	if far.CheckProgram(nil, now) == nil || near.CheckProgram(nil, now) != nil {
+		t.Error("want only the Start in three years refused")
+	}
+	near.state.Layout = far.board.layout()
+	if near.Start(firstShard{}, rooms.Start{Why: rooms.Restored}); near.state.Layout != near.board.layout() {
+		t.Errorf("the shard has kept %q", near.state.Layout)
+	}
+	if far.board.mayReplace(near.board.layout(), now) {
+		t.Error("a schedule that has begun may be replaced")
+	}
+}
 
 func TestChangedLayoutStopsAShard(t *testing.T) {
 	s := &shard{board: New(Config{Name: "wins", Shards: 8})}

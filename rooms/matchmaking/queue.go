@@ -9,6 +9,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/matching"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/route"
 )
 
 const (
@@ -29,6 +30,16 @@ type queue struct {
 
 	users   map[string]rooms.MemberID   `cbor:"-"` // index of the members that have a user
 	parties map[string][]rooms.MemberID `cbor:"-"` // index of the tickets that have a party
+}
+
+// CheckProgram refuses a kind of matches that would reject every match.
+func (q *queue) CheckProgram(all []rooms.Kind, _ time.Time) error {
+	for _, k := range all {
+		if k.Name == q.match && !route.Has(k.Routes, route.Configure) {
+			return fmt.Errorf("its matches, of kind %s, do not take their settings: add a route of rooms.OnConfigure for matchmaking.Match", k.Name)
+		}
+	}
+	return nil
 }
 
 // queueState is saved, and shared with the players.

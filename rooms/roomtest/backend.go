@@ -15,7 +15,7 @@ import (
 func Create(t T, kind rooms.Kind, settings any) (*Room, error) {
 	t.Helper()
 	rt := newWorld(t).add(checkKind(t, kind), "test")
-	rt.access = maker.AwaitsTickets
+	rt.made = maker.Request{By: maker.Backend}
 	if err := rt.createWith(payload(t, settings)); err != nil {
 		return nil, err
 	}

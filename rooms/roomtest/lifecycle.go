@@ -1,11 +1,14 @@
 package roomtest
 
 import (
+	"cmp"
 	"errors"
 	"hash/fnv"
+	"math"
 	"slices"
 	"time"
 
+	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/maker"
 	"github.com/limpet-games/limpet/wire"
@@ -50,7 +53,7 @@ func (w *World) open(id wire.RoomID, create *creation) (*Room, error) {
 		return nil, e
 	}
 	rt := w.add(kind, id.Name())
-	rt.labels, rt.request, rt.creator, rt.access = create.labels, create.request, create.creator, create.Access()
+	rt.labels, rt.request, rt.creator, rt.made = create.labels, create.request, create.creator, create.Request
 	rt.wanted = create.By == maker.Backend || len(kind.Names) > 0
 	if last != nil {
 		rt.epoch = last.epoch
@@ -144,7 +147,7 @@ func (rt *Room) overdue() bool { return !rt.unloadAt.IsZero() && !rt.unloadAt.Af
 // next returns when wake is due, or zero.
 func (rt *Room) next() time.Time {
 	if rt.unloaded {
-		return rt.actor.Needs().Alarm
+		return cmp.Or(rt.actor.Needs().Alarm, rt.expiresAt)
 	}
 	if rt.actor.Rests() && !rt.idle() {
 		return rt.actor.Next()
@@ -155,20 +158,42 @@ func (rt *Room) next() time.Time {
 // wake runs what is due in the room.
 func (rt *Room) wake() {
 	rt.t.Helper()
+	expires := rt.unloaded && rt.actor.Needs().Alarm.IsZero()
 	rt.load()
+	rt.expiring = rt.expiring || expires
 	rt.w.observer.waking(rt)
 	rt.actor.Tick(rt.w.now)
 	rt.endEvent()
 	rt.shareIfOverdue()
-	if rt.overdue() && rt.idle() {
+	switch {
+	case !rt.overdue() || !rt.idle():
+	case rt.expiring && rt.actor.Abandoned(math.MaxUint64), !rt.unused && rt.actor.EndsUnloaded():
+		rt.actor.Expire(rt.w.now)
+		rt.endEvent()
+	default:
 		rt.unload()
 	}
+}
+
+// expiry returns when a room that is unloaded now is loaded for its end, or zero if it is kept.
+func (rt *Room) expiry() (at time.Time) {
+	if keep := rt.kind.KeepFor; keep == 0 || keep == rooms.ForEver || rt.kind.Durability == rooms.None() {
+		return at
+	}
+	at = rt.w.now.Add(rt.kind.KeepFor)
+	for _, due := range rt.actor.Timers {
+		if due.After(at) {
+			at = due
+		}
+	}
+	return at
 }
 
 func (rt *Room) unload() {
 	rt.t.Helper()
 	rt.stop()
 	rt.unloaded, rt.unloadAt = true, time.Time{}
+	rt.expiresAt, rt.expiring = rt.expiry(), false
 	if !rt.idle() && rt.kind.Durability.Interval() > 0 { // Stop has started something
 		rt.load()
 	} else if rt.unused {

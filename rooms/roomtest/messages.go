@@ -39,7 +39,9 @@ func (w *World) carry(p *mail.Packet, late bool) {
 		return
 	}
 	var create *creation
-	if k := w.kinds[id.Kind()]; p.Creates() && (maker.ByMessage(&k) || len(k.Names) > 0) {
+	k := w.kinds[id.Kind()]
+	userIsGone := k.PerUser && before != nil
+	if p.Creates() && (maker.ByPacket(&k, p) && !userIsGone || len(k.Names) > 0) {
 		create = &creation{Request: maker.Request{By: maker.Message}}
 	}
 	if late && (create != nil || before != nil && !before.ended()) {

@@ -153,7 +153,7 @@ func TestEveryMessageHasOneOutcome(t *testing.T) {
 		{"volatile/b", "reply thanks", "thanks"},
 		{"backend/b", "", "ErrNoRoom"},
 		{"unknown/b", "", "ErrNoRoom"},
-		{"deaf/b", "", "failed: rooms of kind deaf do not accept this message"},
+		{"deaf/b", "", "ErrNoRoom"},
 	} {
 		t.Run(tt.to+" "+tt.msg, func(t *testing.T) {
 			forClerks(t, func(t *testing.T, w *roomtest.World) {

@@ -75,7 +75,9 @@ type Room struct {
 	labels       map[string]string // of a new room
 	request      wire.Instance     // that created the room
 	creator      actor.Creator
-	access       maker.Access
+	expiresAt    time.Time // of an unloaded room; zero if it is kept
+	expiring     bool      // it was loaded for its end
+	made         maker.Request
 	wanted       bool // it stays even if it rejects its first player
 	unloaded     bool
 	down         bool                      // within CrashFor
@@ -111,7 +113,7 @@ func NewWith(t T, kind rooms.Kind, name string, labels map[string]string) *Room 
 	if err := errors.Join(wire.CheckName(name), wire.CheckLabels(labels)); err != nil {
 		t.Fatalf("%v", err)
 	}
-	rt.labels = labels
+	rt.labels, rt.made = labels, maker.Request{By: maker.QuickPlay}
 	rt.create()
 	return rt
 }
@@ -124,6 +126,9 @@ func checkKind(t T, kind rooms.Kind, all ...rooms.Kind) rooms.Kind {
 		t.Fatalf("%v", err)
 	}
 	if err := actor.Check(kind); err != nil {
+		t.Fatalf("%v", err)
+	}
+	if err := mistake.Refuse(checked, all, newWorld(t).now); err != nil {
 		t.Fatalf("%v", err)
 	}
 	for _, field := range actor.Exposed(checked) {
@@ -179,7 +184,8 @@ func (rt *Room) startWith(settings []byte) error {
 	}
 	rt.stall.running = rt.w.inHandler
 	cfg := actor.Config{
-		Kind: new(rt.kind), Room: rt.id(), Host: "test", Seed: rt.seed(), Request: rt.request, Creator: rt.creator, Access: rt.access,
+		Kind: new(rt.kind), Room: rt.id(), Host: "test", Seed: rt.seed(), Request: rt.request, Creator: rt.creator,
+		Access: rt.made.Access(), ByMessage: rt.made.By == maker.Message,
 		Incarnation: rt.incarnation, Epoch: rt.epoch, Labels: rt.labels, Calls: &rt.stall, Poisoned: rt.poisoned,
 		Saved: rt.saved, Age: rt.w.now.Sub(rt.savedAt), Settings: settings,
 		PerUser: func(kind string) bool { return rt.w.kinds[kind].PerUser },

@@ -156,7 +156,7 @@ func TestOnlyItsUserIsLedToARoom(t *testing.T) {
 	bob := w.Join("zone/town", "bob", nil)
 	bob.Input("ann@example.com")
 	w.Advance(time.Second)
-	if code, reason := bob.Ended(); code != "kicked" || reason != "the room belongs to another user" || len(w.Rooms("profile")) > 0 {
+	if code, reason := bob.Ended(); code != "kicked" || reason != "the room belongs to another user" || len(w.Rooms("profile")) != 1 { // his own
 		t.Errorf("a stranger's transfer ended with %s %q, and left %d rooms", code, reason, len(w.Rooms("profile")))
 	}
 

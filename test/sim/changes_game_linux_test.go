@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -300,7 +301,12 @@ type docks struct {
 
 func (w *docks) kinds(p *process) (all []rooms.Kind) {
 	for _, name := range w.names {
-		all = append(all, w.builds[name][p.build].kind)
+		k := w.builds[name][p.build].kind
+		if k.CreatedBy&rooms.Rooms != 0 && !k.PerUser && len(k.Names) == 0 {
+			k.Routes = slices.Clone(k.Routes)
+			k.Routes[1], k.Routes[2] = rooms.Creating(k.Routes[1]), rooms.Creating(k.Routes[2]) // those for messages
+		}
+		all = append(all, k)
 	}
 	return all
 }

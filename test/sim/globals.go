@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -92,6 +93,8 @@ func (w *globals) kinds(*process) []rooms.Kind {
 	}
 	guild := k
 	guild.Name, guild.Names, guild.CreatedBy = "guild", nil, rooms.Rooms
+	guild.Routes = slices.Clone(k.Routes)
+	guild.Routes[2] = rooms.Creating(k.Routes[2])
 	return []rooms.Kind{k, guild}
 }
 

@@ -49,10 +49,10 @@ type scaleRun struct {
 	moves    atomic.Int64
 }
 
-// scaleDuel is a register that keeps the labels of its creation.
+// scaleDuel is a public register that keeps the labels of its creation.
 type scaleDuel struct{ register }
 
-func (*scaleDuel) Start(rooms.Room, rooms.Start) {}
+func (*scaleDuel) Start(r rooms.Room, _ rooms.Start) { r.SetPrivate(false) }
 
 type scalePlayer struct {
 	*client.Client

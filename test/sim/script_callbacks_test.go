@@ -117,7 +117,7 @@ func TestScriptedReadOnlyCallsChangeNothing(t *testing.T) {
 			}
 		}
 		s.serve(puppetKind("pad", rooms.Journal(), cues{
-			"set":     func(c cue) { c.SetTimer("kept", 15*time.Second) },
+			"set":     func(c cue) { c.SetPrivate(false); c.SetTimer("kept", 15*time.Second) },
 			"Measure": func(c cue) { try("Measure", c) },
 		}))
 		ann := s.joinAs("ann", room)

@@ -174,13 +174,13 @@ func TestScriptedDoors(t *testing.T) {
 			s.must(err)
 			return r.Name()
 		}},
-		{"a join by name", all, func(s *script) string { return s.joinAs("ann", "club/main").room.Name() }},
+		{"a join by name", byName, func(s *script) string { return s.joinAs("ann", "club/main").room.Name() }},
 		{"a transfer that finds none", all, func(s *script) string { return s.ushered("ann", "club?") }},
 		{"an invitation", byName, byPlayer(`{}`, "")},
 		{"a public lobby", all, byPlayer(`{"Listed":true}`, "")},
 		{"a password", "list", byPlayer(`{"Listed":true,"Password":"tide"}`, `{"Password":"tide"}`)},
 		{"a lock", "watch", byPlayer(`{"Listed":true,"Locked":true}`, "")},
-		{"an admission", "list", func(s *script) string { return s.joinAs("ann", "club/guarded").room.Name() }},
+		{"an admission", "", func(s *script) string { return s.joinAs("ann", "club/guarded").room.Name() }},
 		{"the backend", byName, byBackend("", false)},
 		{"the backend in public", all, byBackend(`,"public":true`, true)},
 		{"tickets", "", byBackend("", true)},

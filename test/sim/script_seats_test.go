@@ -348,9 +348,9 @@ func TestScriptedSeatBesideAnAbsentPlayer(t *testing.T) {
 	}
 	runSeatScript(t, "fuller but absent", func(k *rooms.Kind) { k.MaxMembers = 8 }, func(s *seatScript) {
 		for _, user := range []string{"ann", "bob"} {
-			s.sit(s.newCall(user, wire.ModeJoinOrCreate, "", 0), 0, 0).close()
+			s.sit(s.newCall(user, wire.ModeJoinOrCreate, "show", 0), 0, 0).close()
 		}
-		cid := s.sit(s.newPlayer("cid").newJoinCall(cabinFrame(wire.ModeCreate, "tide", ""), 0), 0, 0)
+		cid := s.sit(s.newPlayer("cid").newJoinCall(cabinFrame(wire.ModeCreate, "tide", "show"), 0), 0, 0)
 		dan := s.sit(s.newPlayer("dan").newJoinCall(wire.Join{Ref: 1, Mode: wire.ModeAny, Kind: "cabin"}, 0), 0, 0)
 		if dan.room() != cid.room() {
 			s.t.Errorf("dan is in %s", dan.room())

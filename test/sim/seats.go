@@ -28,6 +28,8 @@ func (g *cabin) Join(r rooms.Room, m rooms.Member, data []byte) error {
 	g.w.noteSeat(m.User(), fmt.Sprint(m.ID(), " in ", r.Name()))
 	m.Send([]byte("welcome"))
 	switch string(data) {
+	case "show":
+		r.SetPrivate(false)
 	case "hide":
 		r.SetLocked(true)
 		r.SetLabels(map[string]string{"state": "playing"})

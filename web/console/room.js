@@ -108,7 +108,8 @@ function failedCalls({ room, failed_calls: calls = [] }, host) {
   return [
     h('h3', {}, calls.length < MOST_CALLS ? 'Failed calls' : `Failed calls (oldest ${calls.length}; ${command('failed')} lists all)`),
     table(['method', 'for', 'since', 'failures', 'next retry', '', ''], calls.map((c) => [
-      c.method, h('div', { class: 'wrap' }, visible(c.name)), clock(c.since), count(c.failures), clock(c.retry),
+      c.method, h('div', { class: 'wrap' }, visible(c.outcome ? `${c.name}, ${c.outcome}` : c.name)), clock(c.since), count(c.failures),
+      c.retry ? clock(c.retry) : 'when you retry it',
       order('Retry now', 'failed/retry', host, () => act('The call is being retried', () => post('/v1/failed/retry', { room, call: c.id }))),
       order('Discard', 'failed/discard', host, () => discard(c), 'bad')]))];
 }

@@ -32,14 +32,17 @@ type FailedCalls struct {
 	Calls []FailedCall `json:"calls"`
 }
 
-// FailedCall is a call of a timer, a reply, a task's result or a transfer's outcome that has failed.
+// FailedCall is a call of a timer, a reply, a task's result or a transfer's outcome that has failed, or a message
+// whose failure the room has no route for.
 type FailedCall struct {
 	ID       uint64    `json:"id"`
 	Method   string    `json:"method"`
 	Name     string    `json:"name"` // of the timer or the task, or the other room
 	Since    time.Time `json:"since"`
-	Failures int       `json:"failures"` // 0 if it is kept without a try, because others have just failed
-	Retry    time.Time `json:"retry"`
+	Failures int       `json:"failures"`       // 0 if it is kept without a try, because others have just failed
+	Retry    time.Time `json:"retry,omitzero"` // zero if the call waits for an operator
+	// Outcome says how the message of a Send has failed.
+	Outcome string `json:"outcome,omitempty"`
 	// Unreadable says why the call waits for another build, if it does.
 	Unreadable string `json:"unreadable,omitempty"`
 }

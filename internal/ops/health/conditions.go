@@ -403,9 +403,10 @@ var (
 		Do: "If you need that data and have not restored it yet, find the deploy with limpet data changes, and run " +
 			"limpet data restore KIND --before ID --field NAME. This hint ends when the copies expire."})
 	CallsFailed = condition(byHosts, api.Warning, "calls_failed", Condition{
-		Title: "Timers, replies or results have failed, and wait for a retry", Runbook: "LimpetCallsFailed", Counts: "rooms", byBuild: true,
+		Title: "Timers, replies, results or messages have failed, and wait for a retry", Runbook: "LimpetCallsFailed", Counts: "rooms", byBuild: true,
 		Do: "limpet failed KIND/ROOM lists, retries and discards them. If one waits for a build that can read it, deploy one with the " +
-			"field or type that it names. Otherwise the host's log has the stack. Deploy a fix or roll back: the next build retries them."})
+			"field or type that it names. A message waits for you. For the others, the host's log has the stack. Deploy a fix or roll back: " +
+			"the next build retries them."})
 	DeletionOverdue = condition(byHosts, api.Warning, "deletion_overdue", Condition{
 		Title: "The deletion of a user does not finish",
 		Do: "Hosts keep retrying it. Repair or close the room that it names, bring back the node, or finish the rollout. " +

@@ -79,6 +79,8 @@ type saved struct {
 	RunsUntil instant `cbor:"132,keyasint,omitempty"` // see empty.go
 	Joins     []byte  `cbor:"137,keyasint,omitempty"` // see appendJoins
 
+	PastUsers []pastUser `cbor:"133,keyasint,omitempty"`
+
 	RTTs []savedRTT `cbor:"80,keyasint,omitempty"`
 
 	Failed   *failed.Saved `cbor:"92,keyasint,omitempty"`
@@ -160,7 +162,7 @@ func (r *Room) fill(s *saved) {
 		Format: checkpointFormat, Epoch: r.cfg.Epoch, Seq: r.seq,
 		spare: s.spare, Rand: s.Rand, Labels: r.labels, Locked: r.locked, Private: r.private, Seating: r.seating.get(),
 		Closed: r.ending.on, Reason: r.closeReason(), Seats: r.seats(), Stopped: r.stopped, Remains: r.remains,
-		Timers: r.timers, Kicked: r.kicked, Departed: r.departed, Answers: r.responses.all(),
+		Timers: r.timers, Kicked: r.kicked, Departed: r.departed, PastUsers: r.pastUsers(), Answers: r.responses.all(),
 	}
 	s.Rand, _ = r.source.AppendBinary(s.Rand) // never fails
 	s.spare.joins = r.appendJoins(s.spare.joins[:0])
@@ -239,6 +241,9 @@ func (r *Room) restore(body []byte) error {
 	r.restoreJoins(s.Joins)
 	if s.Seating != (savedSeating{}) {
 		r.ownSeating().savedSeating = s.Seating
+	}
+	if len(s.PastUsers) > 0 {
+		r.ownSeating().pastUsers = s.PastUsers
 	}
 	if t := r.cfg.actions.cooldowns; t != nil {
 		t.Restored(s.Epoch)

@@ -21,8 +21,10 @@ type CheckpointSummary struct {
 	Outbox     int       // messages that their targets have not acknowledged
 	Exchanges  bool      // it has messages in progress, which includes those that wait for a deferred reply
 	Alarm      time.Time // the earliest; zero if none is set
+	LastTimer  time.Time // the latest; zero if none is set
 
-	state rawState
+	failedCalls int
+	state       rawState
 }
 
 // SavedMember is a member in a checkpoint.
@@ -47,6 +49,12 @@ func InspectCheckpoint(body []byte, journal ...[]byte) (l CheckpointSummary, err
 		Exchanges: !s.Messages.Empty(), state: s.State}
 	for _, m := range s.Members {
 		l.Members = append(l.Members, SavedMember{m.ID, m.User})
+	}
+	if n := len(s.Timers); n > 0 {
+		l.LastTimer = time.Unix(0, s.Timers[n-1].Due)
+	}
+	if s.Failed != nil {
+		l.failedCalls = len(s.Failed.Calls)
 	}
 	if s.Tasks != nil {
 		l.Tasks = len(s.Tasks.Waiting)

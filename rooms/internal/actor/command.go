@@ -48,6 +48,7 @@ func (c *Command) poison() Poison { return Poison{Instance: c.ID, N: commandInpu
 // response may be sent once the promise is durable.
 func (r *Room) Command(now time.Time, c Command) (Answer, commit.Promise) {
 	alive := r.beginEvent(now)
+	r.visited = true
 	if known := r.receipts.find(c.ID); known != nil && alive {
 		r.commit.Hurry(known.kept)
 		return known.Repeat(c.Data), known.kept

@@ -25,6 +25,7 @@ type Config struct {
 	Settings    []byte            // for a new room
 	Creator     Creator           // set if Settings are a player's
 	Access      maker.Access      // for a new room
+	ByMessage   bool              // a message has asked for the new room
 	Request     wire.Instance     // ID of the request that created the room, for Room.HasReceipt; may be zero
 	Age         time.Duration     // of Saved
 	Time        time.Time         // initial room time, unless the room is already later; zero means the host's clock

@@ -10,6 +10,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/limpet-games/limpet/internal/peer"
+	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/commit"
 	"github.com/limpet-games/limpet/rooms/internal/compat"
@@ -69,7 +70,18 @@ func (d *delivery) call(r *Room, p Poison) {
 		if err != nil {
 			data = nil
 		}
-		r.routeReply(d.Name, d.Sent, data, err)
+		switch isObsolete := d.Shape != 0; { // unless a route takes it
+		case r.hears(d.Sent):
+			r.routeReply(d.Name, d.Sent, data, err)
+		case err != nil && isObsolete:
+			r.log.Warn(reason.LogMessageFailed, "to", d.Name, "err", err)
+		case err != nil:
+			r.keepFailedMessage(d, err)
+		}
+	case callSend:
+		if err := r.SendMessage(d.Name, d.Sent); err != nil {
+			r.keepFailedMessage(d, err)
+		}
 	}
 }
 
@@ -133,14 +145,19 @@ func (f failedPart) takePoison(p Poison) bool {
 	return found >= 0
 }
 
+// list returns the room's list for a change.
+func (f failedPart) list() *failed.List {
+	if f.r.failed == nil {
+		f.r.failed, _ = failed.New(nil, f.r.cfg.Build, &f.r.commit) // only a saved list can be invalid
+	}
+	return f.r.failed
+}
+
 // keep adds a call to the list.
 func (f failedPart) keep(p Poison, d delivery, tried bool) {
 	r := f.r
-	if r.failed == nil {
-		r.failed, _ = failed.New(nil, r.cfg.Build, &r.commit) // only a saved list can be invalid
-	}
 	id := xxhash.Sum64(fmt.Append(nil, p))>>11 | 1 // it fits a JSON number
-	r.failed.Add(r.now, &failed.Call{ID: id, Method: callNames[d.Kind], Name: clip(d.Name), Args: mustEncode(&d)}, tried)
+	f.list().Add(r.now, &failed.Call{ID: id, Method: callNames[d.Kind], Name: clip(d.Name), Args: mustEncode(&d)}, tried)
 	r.log.Warn("handler call is kept for a retry; see limpet failed", slog.String("call", callNames[d.Kind]), slog.String("name", clip(d.Name)))
 	if err := r.misfits(d.Shape, d.Sent).ofReplies(); err != nil {
 		r.log.Warn("outcome waits for another build", slog.Any("error", err))

@@ -54,6 +54,7 @@ func (r *Room) RecordLookup(now time.Time, l admit.Lookup) (admit.LookupReply, e
 }
 
 func (r *Room) handleLookup(now time.Time, l admit.Lookup, call func(admit.Lookup) admit.LookupReply) (admit.LookupReply, error) {
+	r.visited = true
 	switch {
 	case !r.beginEvent(now):
 		return admit.LookupReply{}, wire.Refuse(wire.CodeBusy, "the room has failed")

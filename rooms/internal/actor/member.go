@@ -81,6 +81,7 @@ func (r *Room) addMember(m *member) {
 	r.share.NoteJoin()
 	r.members[m.id] = m
 	r.order = append(r.order, m)
+	r.out.noteTab(m)
 	r.listingChanged()
 	r.memberChanges++
 	r.noteNames(m)
@@ -90,6 +91,8 @@ func (r *Room) addMember(m *member) {
 func (r *Room) removeMember(m *member) {
 	m.gone = true
 	r.holes++
+	r.out.noteTab(m)
+	r.rememberUser(m.identity.user)
 	delete(r.members, m.id)
 	delete(r.gaps, m.id)
 	delete(r.takenOver, m.id)

@@ -86,6 +86,7 @@ func (p messagePart) dispatch(o Outside) {
 	p.r.mail.advance()
 	for _, packet := range p.r.mail.box.Packets() {
 		packet.Epoch, packet.Build = p.r.cfg.Epoch, p.r.author()
+		packet.ToKnownUser = packet.Attempt.Bound == 0 && packet.Creates() && p.r.knowsOwnerOf(packet.To.Room)
 		o.Send(packet)
 	}
 }

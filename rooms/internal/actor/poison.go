@@ -38,11 +38,12 @@ const (
 	callRetry // of a failed call
 	callReply // only in a delivery; see replyInput
 	callRecovered
+	callSend // only in a delivery: a message whose failure the handler cannot hear of
 )
 
 var callNames = [...]string{
 	"", "Leave", "Dropped", "Back", "Sync", "Timer", "a function given to Durable", "Drain", "Stop", "Measure", "Done",
-	"TransferDone", "the retry of a failed call", "Reply", "Recovered",
+	"TransferDone", "the retry of a failed call", "Reply", "Recovered", "Send",
 }
 
 // callInput is the N of a Poison that identifies a call. Builds that predate
@@ -63,7 +64,7 @@ func callOf(kind callKind, member wire.MemberID, name string, occasion uint64) P
 }
 
 // CallNames returns all names that [Poison.Call] can return.
-func CallNames() []string { return append([]string{"Command", "Receive"}, callNames[1:]...) }
+func CallNames() []string { return append([]string{"Command", "Receive"}, callNames[1:callSend]...) }
 
 // Call returns the name of the method that p identifies, or "" if p identifies
 // an input.

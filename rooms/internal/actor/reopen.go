@@ -9,7 +9,6 @@ import (
 
 	"github.com/limpet-games/limpet/rooms/internal/failed"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
-	"github.com/limpet-games/limpet/rooms/internal/route"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -89,7 +88,7 @@ func (r *Room) missCall(c *failed.Call) {
 
 // miss keeps the outcome of a closed room's message.
 func (m *messaging) miss(e *mail.Event, sent mail.Message) {
-	if sent.OfGame() && e.Code != mail.Deferred && m.room.handles(route.Reply) {
+	if sent.OfGame() && e.Code != mail.Deferred && m.room.hears(sent.Data) {
 		m.room.missCall(replyCall(e, sent, m.room.now))
 	}
 }

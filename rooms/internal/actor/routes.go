@@ -80,16 +80,13 @@ func (r *Room) routeMessage(from wire.RoomID, data []byte) ([]byte, error) {
 	return r.dispatch(route.Message, route.Event{Peer: string(from), Data: data})
 }
 
-// routeReply passes the outcome of a message to its route, if it has one.
+// routeReply passes the outcome of a message to its route.
 func (r *Room) routeReply(target string, sent, reply []byte, failure error) {
 	to, err := route.Find(r.cfg.Kind.Routes, route.Reply, sent)
-	if err != nil {
-		if failure != nil {
-			r.Log().Warn(reason.LogMessageFailed, "to", target, "err", failure)
-		}
-		return
+	if err == nil {
+		_, err = r.callRoute(to, route.Event{Peer: target, Data: sent, Reply: reply, Err: failure})
 	}
-	if _, err := r.callRoute(to, route.Event{Peer: target, Data: sent, Reply: reply, Err: failure}); err != nil {
+	if err != nil {
 		r.Log().Error("outcome of a message does not fit its route", "to", target, "outcome", failure, "err", err)
 	}
 }

@@ -15,6 +15,7 @@ type seating struct {
 	savedSeating
 	named      map[string]wire.MemberID   // index of named seats; nil until needed; see seatHolder
 	rejoinFrom instant                    // see yieldsToCreator
+	pastUsers  []pastUser                 // see known_users.go
 	hinted     bool                       // see hintAtRoute
 	ticketed   commit.Promise             // covers the change of Access
 	reclaims   map[wire.MemberID]*reclaim // of current members; see reclaim.go

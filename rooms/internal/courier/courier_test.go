@@ -49,6 +49,8 @@ func (h *host) Locate(_ context.Context, q directory.Request) (directory.Locatio
 	return locate(q)
 }
 
+func (h *host) Creates(*mail.Packet) bool { return true }
+
 func (h *host) Absent(context.Context, wire.RoomID) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

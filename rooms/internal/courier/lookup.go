@@ -71,7 +71,7 @@ func (c *Courier) lookUp(ctx context.Context, to wire.RoomID, l *lookup) (again 
 	q := directory.Request{Room: to, Mode: wire.ModeJoin}
 	c.mu.Lock()
 	n := len(l.waiters)
-	if slices.ContainsFunc(l.waiters, func(w waiter) bool { return w.Creates() }) {
+	if slices.ContainsFunc(l.waiters, func(w waiter) bool { return w.Creates() && c.cfg.Host.Creates(w.Packet) }) {
 		q.Mode = wire.ModeJoinOrCreate
 	}
 	onlyOffers := !slices.ContainsFunc(l.waiters, func(w waiter) bool { return w.Creates() || w.Prev != 0 }) &&

@@ -267,7 +267,7 @@ func (h *Host) claimAndStart(ctx context.Context, f *pendingActivation) (directo
 		return directory.Location{}, h.Supervisor.markBroken(g.Claim, keepsFailing, errQuarantined, wait)
 	}
 	if f.made != nil {
-		g.made, g.access = *f.made, requestOf(f.made).Access()
+		g.made, g.request = *f.made, requestOf(f.made)
 	}
 	var first snapshot.SaveRequest
 	g.progress = new(progress)

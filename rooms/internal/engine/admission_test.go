@@ -92,7 +92,7 @@ func forBouncers(t *testing.T, change func(*rooms.Kind), test func(*testing.T, *
 				b.host = startWith(t, v, cfg)
 				host.Store(b.host.Host)
 				b.link = newPipe(b.host.Host)
-				activate(t, b.host.Host, bouncerDoor, wire.ModeJoinOrCreate, 0)
+				activatePublic(t, b.host.Host, bouncerDoor)
 				test(t, b)
 			})
 		})

@@ -14,15 +14,30 @@ type backgroundRooms struct {
 	maxRooms int
 
 	mu  sync.RWMutex
-	all map[*room]struct{} // guarded by mu
+	all map[*room]*expiry // guarded by mu; nil unless the room was started for its end
 }
 
 func (b *backgroundRooms) add(r *room) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !r.hasEnded() {
-		b.all[r] = struct{}{}
+		b.all[r] = nil
 	}
+}
+
+// setExpiry makes r expire, if it is still a background room.
+func (b *backgroundRooms) setExpiry(r *room, e *expiry) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if _, is := b.all[r]; is {
+		b.all[r] = e
+	}
+}
+
+func (b *backgroundRooms) expiryOf(r *room) *expiry {
+	b.mu.RLock()
+	defer b.mu.RUnlock()
+	return b.all[r]
 }
 
 // remove is called when a room ends, or gets its first member.

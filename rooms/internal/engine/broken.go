@@ -165,7 +165,7 @@ func (s *Supervisor) notLoaded(f *pendingActivation, g grant, cause error) error
 		wait = failureWindow
 	}
 	switch {
-	case g.Created && f.made != nil && f.made.After == 0: // created by matchmaking, so no client knows its name
+	case g.Created && f.made != nil && (f.made.After == 0 || f.made.ByMessage): // created by matchmaking, so no client knows its name
 		return s.closeUnstarted(g.Claim)
 	case g.Created:
 		return s.markBroken(g.Claim, doesNotStart, cause, wait)

@@ -96,17 +96,17 @@ func newNonce() snapshot.Nonce {
 // grant is a claim, and the lease under which it was made.
 type grant struct {
 	snapshot.ClaimResult
-	holder snapshot.Holder
-	made   directory.Made // labels and settings, if the claim creates the room
-	access maker.Access   // of a room that is created
+	holder  snapshot.Holder
+	made    directory.Made // labels and settings, if the claim creates the room
+	request maker.Request  // for a room that is created
 
 	imported *stateImport // if the claim is for an import
 	progress *progress    // of the room's start; may be nil
 }
 
-// isMade reports whether the room starts with labels or settings from its creation, which must not be lost.
+// isMade reports whether the room starts with something from its creation that must not be lost: labels, settings, or that it is public.
 func (g *grant) isMade() bool {
-	return g.Data == nil && len(g.Journal.Entries) == 0 && g.made.Lasting()
+	return g.Data == nil && len(g.Journal.Entries) == 0 && (g.made.Lasting() || g.request.Access() == maker.Public)
 }
 
 // claim claims a room, retrying until the store responds or ctx is done. Retries carry the same nonce, so a claim whose

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/userroom"
 	"github.com/limpet-games/limpet/rooms/internal/copies"
 	"github.com/limpet-games/limpet/rooms/internal/stored"
 	"github.com/limpet-games/limpet/snapshot"
@@ -15,9 +16,16 @@ import (
 // copyOfClosed.
 func (r *room) copyOfClosed(claim snapshot.Claim) (keep func(context.Context)) {
 	h, c := r.host, copies.Copy{Cause: api.CauseEnd, Change: r.actor.ClosedBy()}
+	to, hasFailedMessage := r.actor.FailedMessage()
+	mayBeErased := !r.actor.ClosedItself() && (r.kind.PerUser || r.kind.Name == userroom.AccountKind)
+	if hasFailedMessage = hasFailedMessage && !mayBeErased; hasFailedMessage {
+		h.Supervisor.Troubles.noteEnded(r.id, to)
+	}
 	switch {
 	case c.Change != "":
 		c.Why = stored.ClosedByOperator + r.close.end.text
+	case hasFailedMessage:
+		c.Why = "it has closed, and its message to " + to + " has failed"
 	case r.actor.ClosedItself() && h.Copies.Lasts(r.kind, claim):
 		c.Why = fmt.Sprintf("build %s has closed it: %s", h.Supervisor.quarantine.build, r.close.end.text)
 	default:

@@ -31,10 +31,10 @@ func requestOf(made *directory.Made) maker.Request {
 		q.By, q.Public = maker.Transfer, !made.Private
 	case made.By != "":
 		q.By = maker.QuickPlay
-	case made.After != 0:
-		q.By = maker.Ticket
 	case made.ByMessage:
 		q.By = maker.Message
+	case made.After != 0:
+		q.By = maker.Ticket
 	}
 	return q
 }
@@ -151,6 +151,8 @@ func (cl *claimer) claimByHistory(ctx context.Context, f *pendingActivation, tic
 		return g, claimErr
 	case err != nil:
 		return grant{}, err
+	case last.ended && f.made.ByMessage:
+		return grant{}, snapshot.ErrNoRoom
 	case last.ended:
 		return grant{}, errTicketsRoomEnded
 	case f.mode == wire.ModeCreate:

@@ -72,7 +72,7 @@ func failedCalls(a *actor.Room) []api.FailedCall {
 	if s := a.FailedCalls(); s != nil {
 		for _, x := range s.Calls {
 			list = append(list, api.FailedCall{ID: x.ID, Method: x.Method, Name: x.Name, Failures: x.Failures,
-				Since: time.Unix(0, x.Since).UTC(), Retry: s.DueAt(x).UTC(), Unreadable: x.Unreadable})
+				Since: time.Unix(0, x.Since).UTC(), Retry: s.DueAt(x).UTC(), Unreadable: x.Unreadable, Outcome: x.Outcome})
 		}
 	}
 	return list
@@ -95,6 +95,7 @@ type Troubles struct {
 
 type trouble struct {
 	spins       bool
+	ended       bool // the call is in the room's copy
 	text        string
 	at          time.Time
 	incarnation wire.Incarnation
@@ -136,8 +137,19 @@ func (t *Troubles) note(r *room) {
 		t.rooms.Put(id, trouble{spins: true, text: fmt.Sprintf("%s: timer %.80q", id, name), at: time.Now(),
 			incarnation: r.claim.Incarnation})
 	default:
-		t.rooms.Remove(id)
+		if last, _ := t.rooms.Get(id); !last.ended {
+			t.rooms.Remove(id)
+		}
 	}
+}
+
+// noteEnded records that a room ends with a message that has failed.
+func (t *Troubles) noteEnded(id wire.RoomID, to string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.any.Store(true)
+	t.rooms.Put(id, trouble{ended: true, at: time.Now(),
+		text: fmt.Sprintf("%[1]s has closed, and its message to %.80[2]q has failed: limpet data undo %[1]s brings it back", id, to)})
 }
 
 // Count returns the number of rooms with failed calls or, if spins is set, with a spinning timer. It describes the one
@@ -167,7 +179,7 @@ func (s *Supervisor) sweepTroubles(ctx context.Context) error {
 		t.mu.Lock()
 		all := maps.Collect(t.rooms.All())
 		t.mu.Unlock()
-		maps.DeleteFunc(all, func(id wire.RoomID, _ trouble) bool { return s.table.find(id) != nil })
+		maps.DeleteFunc(all, func(id wire.RoomID, x trouble) bool { return x.ended || s.table.find(id) != nil })
 		ids := slices.Collect(maps.Keys(all))
 		for _, id := range ids[:min(len(ids), maxSwept)] { // one at a time, because such rooms may be large
 			stored, err := s.cfg.Store.Load(ctx, []wire.RoomID{id})

@@ -150,6 +150,16 @@ func activate(t *testing.T, h *Host, room wire.RoomID, mode wire.Mode, floor wir
 	return loc
 }
 
+// activatePublic is activate as by quick play.
+func activatePublic(t *testing.T, h *Host, room wire.RoomID) directory.Location {
+	t.Helper()
+	loc, err := h.activate(t.Context(), room, wire.ModeJoinOrCreate, 0, &directory.Made{Public: true})
+	if err != nil {
+		t.Fatalf("activate %s: %v", room, err)
+	}
+	return loc
+}
+
 func wantCode(t *testing.T, h *Host, room wire.RoomID, mode wire.Mode, want wire.Code) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/rs/zerolog"
 
@@ -15,6 +16,9 @@ func checkKinds(all []rooms.Kind, log *zerolog.Logger) (map[string]*rooms.Kind, 
 	kinds := make(map[string]*rooms.Kind, len(all))
 	for _, given := range all {
 		k, err := given.Checked()
+		if err == nil {
+			err = mistake.Refuse(k, all, time.Now())
+		}
 		if err != nil {
 			return nil, fmt.Errorf("room host: %w", err)
 		}

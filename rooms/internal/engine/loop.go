@@ -357,7 +357,13 @@ func (r *room) checkpointOrEnd(now time.Time) error {
 		r.host.reminders.background.remove(r)
 	}
 	r.noteEmpty(now, ended)
-	if due := r.idleAt(); !due.IsZero() && !r.journal.frozen && !now.Before(due) && r.box.closeIfEmpty() {
+	if due := r.idleAt(); !due.IsZero() && !r.journal.frozen && !now.Before(due) {
+		if r.expire(now) {
+			return r.failed()
+		}
+		if !r.box.closeIfEmpty() {
+			return nil
+		}
 		if r.usage != used {
 			return errUnused
 		}

@@ -64,6 +64,8 @@ func (h courierHost) Locate(ctx context.Context, q directory.Request) (directory
 	return h.cfg.locateTarget(ctx, q)
 }
 
+func (h courierHost) Creates(p *mail.Packet) bool { return h.cfg.createsTarget(p) }
+
 // Absent does not trust a store that may have just rolled back.
 func (h courierHost) Absent(ctx context.Context, id wire.RoomID) bool {
 	if snapshot.IsAside(id) {

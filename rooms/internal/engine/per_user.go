@@ -6,6 +6,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/rooms/internal/maker"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -27,32 +28,37 @@ func (c *Config) kindInfo(kind string) (served, perUser bool) {
 	return served, perUser
 }
 
-// locateTarget finds the target of a message, and creates it if its kind says so.
+// locateTarget finds the target of a message. The mode tells whether the message may create it.
 func (c *Config) locateTarget(ctx context.Context, q directory.Request) (directory.Location, error) {
 	served, perUser := c.kindInfo(q.Room.Kind())
 	if q.Mode == wire.ModeJoin {
 		return c.Locate(ctx, q)
 	}
-	if served && !perUser && c.mayBeCreatedByMessage(q.Room.Kind()) {
+	if served {
 		q.Make = &directory.Made{ByMessage: true}
+		if perUser { // like a ticket from before all rooms, so that a deleted user stays gone
+			q.Make.After = neverUsed
+		}
 		return c.Locate(ctx, q)
 	}
 	q.Mode = wire.ModeJoin
 	at, err := c.Locate(ctx, q)
-	if !served && err != nil && wire.CodeOf(err).Code == wire.CodeNoRoom {
+	if err != nil && wire.CodeOf(err).Code == wire.CodeNoRoom {
 		err = wire.Refuse(wire.CodeUnavailable, "this host does not know the hosts of its kind yet")
 	}
 	return at, err
 }
 
-// mayBeCreatedByMessage leaves the decision about a kind that this program lacks to the target's host.
-func (c *Config) mayBeCreatedByMessage(kind string) bool {
+// createsTarget leaves the decision about a kind that this program lacks to the target's host.
+func (c *Config) createsTarget(p *mail.Packet) bool {
+	kind := p.To.Room.Kind()
 	for _, kinds := range [][]rooms.Kind{c.Kinds, c.Served} {
 		if i := slices.IndexFunc(kinds, func(k rooms.Kind) bool { return k.Name == kind }); i >= 0 {
-			return maker.ByMessage(&kinds[i])
+			return maker.ByPacket(&kinds[i], p)
 		}
 	}
-	return true
+	_, perUser := c.kindInfo(kind)
+	return !perUser || p.ToKnownUser
 }
 
 // errNoMatchmaking is for a directory owner that does not know that a kind has one room per user.

@@ -9,6 +9,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -54,7 +55,11 @@ func TestMessagesCreateOnlyRoomsOfKindsKnownToBeShared(t *testing.T) {
 		"zone": {wire.ModeJoinOrCreate, wire.CodeNoRoom}, "mine": {wire.ModeJoin, wire.CodeNoRoom},
 		"profile": {wire.ModeJoin, wire.CodeNoRoom}, "new": {wire.ModeJoin, wire.CodeUnavailable},
 	} {
-		_, err := cfg.locateTarget(t.Context(), directory.Request{Room: wire.Room(kind, "a"), Mode: wire.ModeJoinOrCreate})
+		q := directory.Request{Room: wire.Room(kind, "a"), Mode: wire.ModeJoin}
+		if cfg.createsTarget(&mail.Packet{To: mail.Address{Room: q.Room}}) {
+			q.Mode = wire.ModeJoinOrCreate
+		}
+		_, err := cfg.locateTarget(t.Context(), q)
 		if asked != want.mode || wire.CodeOf(err).Code != want.code {
 			t.Errorf("kind %s: mode %d and %v, want %+v", kind, asked, err, want)
 		}

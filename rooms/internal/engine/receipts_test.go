@@ -422,7 +422,7 @@ func TestFirstReadHasLabels(t *testing.T) {
 		a.wantAnswer(1, "label", "1")
 		a.fail("all")
 		b := c.start().open()
-		if d, err := b.Commands.Detail(t.Context(), bankRoom); err != nil || d.Labels["count"] != "1" || !d.Open {
+		if d, err := b.Commands.Detail(t.Context(), bankRoom); err != nil || d.Labels["count"] != "1" {
 			t.Errorf("the room is %+v, %v", d.RoomInfo, err)
 		}
 		if list := b.ListDurable(t.Context(), api.ListOrder{Most: 10}).Rooms; len(list) != 1 || list[0].Labels["count"] != "1" {

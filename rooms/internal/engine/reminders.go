@@ -60,7 +60,7 @@ func newReminders(cfg *Config, clock *clock.Clock, kinds map[string]*rooms.Kind,
 		runner: newTaskRunner(cfg.Metrics, kinds, cfg.WithholdTask), store: cfg.Store, slots: make(chan struct{}, cfg.maxReminded),
 	}
 	m.polls = newRejections(cfg.Log, "store rejects polls for reminders: alarms of unloaded rooms do not fire")
-	m.background.maxRooms, m.background.all = cfg.MaxRooms, map[*room]struct{}{}
+	m.background.maxRooms, m.background.all = cfg.MaxRooms, map[*room]*expiry{}
 	m.build = cmp.Or(cfg.build, version.Build())
 	m.writer = newReminderWriter(m.store, m.now, health.shards.Load, rewrites, cfg.Log)
 	factory{cfg.Metrics}.add(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
@@ -121,7 +121,15 @@ func (m *reminders) free() int {
 
 // StartInTurn starts a room in the background as soon as one may. It returns false if none may for a minute.
 func (h retentionHost) StartInTurn(ctx context.Context, id wire.RoomID) bool {
-	m := h.reminders
+	ok := h.reminders.awaitTurn(ctx)
+	if ok {
+		h.reminders.startSoon(id)
+	}
+	return ok
+}
+
+// awaitTurn waits for up to a minute until the host has capacity for another background room, and reports whether it has.
+func (m *reminders) awaitTurn(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	for m.starter.Ready() != nil || m.free() <= 0 {
@@ -130,7 +138,6 @@ func (h retentionHost) StartInTurn(ctx context.Context, id wire.RoomID) bool {
 		}
 	}
 	m.cfg.Background.Started(1)
-	m.startSoon(id)
 	return true
 }
 

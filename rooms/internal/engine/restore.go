@@ -39,7 +39,7 @@ func (h *Host) storedState(k rooms.Kind, g grant) (startState, error) {
 		return startState{}, g.Damage
 	}
 	if g.Data == nil {
-		return startState{journal: g.Journal, progress: g.progress, made: g.made, access: g.access}, nil
+		return startState{journal: g.Journal, progress: g.progress, made: g.made, request: g.request}, nil
 	}
 	c, err := copies.Open(k.Name, g.Data, g.Journal)
 	if err != nil {
@@ -67,7 +67,7 @@ type startState struct {
 	journal        snapshot.Journal
 	progress       *progress      // of the recovery from journal; may be nil
 	made           directory.Made // of a room that is created
-	access         maker.Access   // likewise
+	request        maker.Request  // likewise
 }
 
 // newRoom creates an instance without running its loop. It decodes the state and calls the handler's Start.
@@ -128,7 +128,7 @@ func (h *Host) prepare(k rooms.Kind, c snapshot.Claim, from startState, now time
 	kind := h.kinds[k.Name]
 	p.actor, err = actor.Prepare(actor.Config{
 		Kind: kind, Room: c.Room, Incarnation: c.Incarnation, Epoch: c.Epoch, Labels: from.made.Labels,
-		Settings: from.made.Settings, Request: from.made.ID, Access: from.access,
+		Settings: from.made.Settings, Request: from.made.ID, Access: from.request.Access(), ByMessage: from.request.By == maker.Message,
 		Creator: actor.Creator{Member: from.made.Creator.Member, Player: from.made.Creator.Player},
 		Host:    string(h.cfg.Node), Log: slog.New(zerolog.NewSlogHandler(h.log.Hook(tag{room: c.Room}))), Seed: seed(),
 		Saved: from.body, Age: from.age, Time: later(h.clock.At(now),

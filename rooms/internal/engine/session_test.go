@@ -57,7 +57,9 @@ func TestJoinInputAcks(t *testing.T) {
 		if l := h.Load(); l != (Load{Rooms: 1, Members: 1}) {
 			t.Errorf("load: %+v", l)
 		}
-		if open, _ := h.Open("tally", wire.Filter{}, 10); len(open) != 1 || open[0].Members != 1 {
+		public := activatePublic(t, h.Host, "tally/two")
+		synctest.Wait()
+		if open, _ := h.Open("tally", wire.Filter{}, 10); len(open) != 1 || open[0].Room != public.Room {
 			t.Errorf("open: %+v", open)
 		}
 	})

@@ -50,6 +50,8 @@ type Call struct {
 	Failures   int    `cbor:"7,keyasint,omitempty"` // 0 if it was kept without a try
 	Attempt    uint64 `cbor:"8,keyasint,omitempty"` // changes with each failure and build
 	Unreadable string `cbor:"9,keyasint,omitempty"` // why it waits for another build, if it does
+	// Outcome is the error of a message. Another try might be unwanted by now, so such a call waits for an operator.
+	Outcome string `cbor:"10,keyasint,omitempty"`
 
 	kept commit.Promise // must be durable before a retry, which may fail
 }
@@ -71,7 +73,7 @@ type List struct {
 }
 
 // New returns a list that continues s, which may be nil. If another build has saved it,
-// all calls are due.
+// all calls are due, except those that wait for an operator.
 func New(s *Saved, build string, log *commit.Log) (*List, error) {
 	l := &List{commit: log}
 	if s != nil {
@@ -82,9 +84,9 @@ func New(s *Saved, build string, log *commit.Log) (*List, error) {
 	}
 	if l.saved.Build != build {
 		l.saved.Build = build
-		l.Retry(0)
+		l.saved.NotBefore, l.saved.Failures = 0, 0
 		for _, c := range l.saved.Calls {
-			c.Unreadable = ""
+			c.Due, c.Unreadable = min(c.Due, c.Since), ""
 			c.Attempt += xxhash.Sum64String(build)
 		}
 	}
@@ -119,6 +121,11 @@ func (l *List) Fits(bytes int) bool {
 		bytes += len(c.Name) + len(c.Args)
 	}
 	return len(l.Calls()) < maxCalls && bytes <= maxBytes
+}
+
+// FitsMessage is Fits for a message that has failed. Those leave half of the list to other calls, for which the room would stop.
+func (l *List) FitsMessage(bytes int) bool {
+	return len(l.Calls()) < maxCalls/2 && l.Fits(bytes+maxBytes/2)
 }
 
 // Add adds a call, which has just failed or is kept without a try.
@@ -184,7 +191,7 @@ func (l *List) Retry(id uint64) {
 	l.saved.NotBefore, l.saved.Failures = 0, 0
 	for _, c := range l.saved.Calls {
 		if id == 0 || c.ID == id {
-			c.Due = min(c.Due, c.Since)
+			c.Due, c.Outcome = min(c.Due, c.Since), ""
 		}
 	}
 }
@@ -192,7 +199,7 @@ func (l *List) Retry(id uint64) {
 // Next returns the call to retry next and its time, or nil and zero.
 func (l *List) Next() (next *Call, at time.Time) {
 	for _, c := range l.saved.Calls {
-		if l.commit.Durable(c.kept) && (next == nil || c.Due < next.Due) {
+		if c.Outcome == "" && l.commit.Durable(c.kept) && (next == nil || c.Due < next.Due) {
 			next, at = c, l.saved.DueAt(c)
 		}
 	}
@@ -202,8 +209,13 @@ func (l *List) Next() (next *Call, at time.Time) {
 // Settled reports whether the store knows of all removals.
 func (l *List) Settled() bool { return l.commit.Durable(l.settled) }
 
-// DueAt returns when c is retried.
-func (s *Saved) DueAt(c *Call) time.Time { return time.Unix(0, max(c.Due, s.NotBefore)) }
+// DueAt returns when c is retried, or zero if it waits for an operator.
+func (s *Saved) DueAt(c *Call) time.Time {
+	if c.Outcome != "" {
+		return time.Time{}
+	}
+	return time.Unix(0, max(c.Due, s.NotBefore))
+}
 
 // Earliest returns the time of the first retry, or zero if s is nil.
 func (s *Saved) Earliest() (at time.Time) {

@@ -121,6 +121,8 @@ func (b *Box) batchReturned(p *Packet) {
 		b.resendSoon(l, "the room is moving or closing")
 	case p.Returned != Gone:
 		l.held, l.why = false, p.Reason
+	case p.Last == 0 && len(l.pending) > 1 && p.Attempt.Last > l.pending[0].N: // an earlier message may create the room
+		b.resendSoon(l, "the room does not exist yet")
 	case p.Attempt.Bound == l.view.bound && b.abandon(l) && b.isRecent(p.Attempt):
 		b.resolveUpTo(l, p.Attempt.Last, NoRoom)
 	}

@@ -118,6 +118,8 @@ type Packet struct {
 
 	Returned Cause  // if not 0, this is the header of a packet that goes back to From
 	Reason   string // also of a Busy ack, where it may be empty
+
+	ToKnownUser bool // batch: To has the name of a user who is or was a member of From; not transmitted
 }
 
 // Is reports whether p has any of the flags.

@@ -3,8 +3,10 @@ package maker
 
 import (
 	"reflect"
+	"slices"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/rooms/internal/route"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -45,10 +47,10 @@ const (
 	Ticketed                    // for those who have a ticket
 )
 
-// Access returns whom the requested room is for.
+// Access returns whom the requested room is for. Only quick play and the game's own word make it public.
 func (q Request) Access() Access {
 	switch {
-	case q.Public, q.By == Join, q.By == QuickPlay:
+	case q.Public, q.By == QuickPlay:
 		return Public
 	case q.By == Ticket:
 		return Ticketed
@@ -62,13 +64,14 @@ func (q Request) Access() Access {
 type Rule struct {
 	createdBy     rooms.Creator
 	global        bool
+	perUser       bool
 	hasOnCreate   bool
 	needsSettings bool
 }
 
 // RuleOf returns the rule of a kind.
 func RuleOf(k *rooms.Kind) Rule {
-	r := Rule{createdBy: k.CreatedBy, global: len(k.Names) > 0, hasOnCreate: route.Has(k.Routes, route.Create)}
+	r := Rule{createdBy: k.CreatedBy, global: len(k.Names) > 0, perUser: k.PerUser, hasOnCreate: route.Has(k.Routes, route.Create)}
 	defaultsWillDo := k.OptionalSettings || k.CreatedBy&(rooms.Clients|rooms.Rooms) != 0 // neither a join nor a message has settings
 	r.needsSettings = !r.global && !defaultsWillDo && takesSettings(k)
 	return r
@@ -85,8 +88,17 @@ func takesSettings(k *rooms.Kind) (takes bool) {
 	return takes
 }
 
-// ByMessage reports whether a message creates a missing room of a kind.
+// ByMessage reports whether a kind has messages that create its rooms.
 func ByMessage(k *rooms.Kind) bool { return k.CreatedBy&rooms.Rooms != 0 && !k.PerUser }
+
+// ByPacket reports whether a packet creates a missing room of a kind. Global rooms exist anyway.
+func ByPacket(k *rooms.Kind, p *mail.Packet) bool {
+	if k.PerUser {
+		return p.ToKnownUser
+	}
+	creates := func(m mail.Message) bool { return m.OfGame() && route.Creates(k.Routes, m.Data) }
+	return ByMessage(k) && slices.ContainsFunc(p.Messages, creates)
+}
 
 func (r Rule) excludesClients() bool { return r.createdBy != 0 && r.createdBy&rooms.Clients == 0 }
 
@@ -104,6 +116,8 @@ func (r Rule) Check(q Request) *wire.Error {
 		return r.checkPlayer(q)
 	case r.global:
 		return nil
+	case q.By == Message && r.perUser: // its sender knows the user
+		return r.Check(Request{By: Join})
 	case q.By == Message && r.createdBy&rooms.Rooms == 0:
 		return wire.Refuse(wire.CodeNoRoom, "no such room")
 	case byClient && r.excludesClients():

@@ -126,13 +126,15 @@ func (r *removal) removeBatch(ctx context.Context, old []snapshot.Entry) error {
 	}
 	var closes []snapshot.CloseRequest
 	var sizes []int64
-	var doomed []snapshot.LoadResult
+	var doomed, closing []snapshot.LoadResult
 	for i, l := range loaded {
 		if l.Claim != old[i].Claim || l.Closed {
 			continue // it changed after the listing
 		}
-		switch expired, reason := r.expired(old[i], l); {
-		case expired:
+		switch end, reason := r.expired(old[i], l); {
+		case end == isClosed:
+			closing = append(closing, l)
+		case end == isDeleted:
 			if !r.dryRun {
 				unused, _ := r.minUnused(l.Claim.Room)
 				if err := r.cfg.Host.KeepReceipts(ctx, l, unused); err != nil {
@@ -145,10 +147,18 @@ func (r *removal) removeBatch(ctx context.Context, old []snapshot.Entry) error {
 			r.kept[reason]++
 		}
 	}
-	if err := r.keepCopies(ctx, doomed); err != nil {
+	if err := r.keepCopies(ctx, slices.Concat(doomed, closing)); err != nil {
 		return err
 	}
-	return r.close(ctx, closes, sizes)
+	if err := r.close(ctx, closes, sizes); err != nil {
+		return err
+	}
+	for _, l := range closing {
+		if !r.cfg.Host.Expire(ctx, l.Claim, func() { r.service.countRemoved(l.Claim.Room.Kind()) }) {
+			break // the next sweep goes on
+		}
+	}
+	return nil
 }
 
 // keepCopies keeps copies of rooms that are about to be deleted.
@@ -187,27 +197,36 @@ func (r *removal) close(ctx context.Context, closes []snapshot.CloseRequest, siz
 	return nil
 }
 
-// expired decides whether to delete a room that no host runs. If it is kept despite its age, reason explains why.
-func (r *removal) expired(e snapshot.Entry, l snapshot.LoadResult) (expired bool, reason string) {
+// fate is what a removal does with a room.
+type fate uint8
+
+const (
+	isKept    fate = iota
+	isDeleted      // without a call of the game
+	isClosed       // by a host that loads it
+)
+
+// expired decides the fate of a room that no host runs. If it is kept despite its age, reason explains why.
+func (r *removal) expired(e snapshot.Entry, l snapshot.LoadResult) (_ fate, reason string) {
 	unused, _ := r.minUnused(e.Claim.Room)
 	kind := r.cfg.Served[e.Claim.Room.Kind()]
 	if kind != nil && kind.Durability == rooms.None() {
-		return true, "" // it ended with its host's crash
+		return isDeleted, "" // it ended with its host's crash
 	}
 	lastUsed := claimTime(e.Claim)
 	content, saved, err := r.cfg.Host.Inspect(l)
 	switch {
 	case errors.Is(err, snapshot.ErrMissing): // the store lost its state, and no host has restored it
 	case err != nil:
-		return false, keptUnreadable
+		return isKept, keptUnreadable
 	case content.Unfinished:
 		r.resumeTasks(l.Claim.Room)
-		return false, keptBusy
+		return isKept, keptBusy
 	case !content.Alarm.IsZero():
 		if content.Alarm.Before(r.now) {
 			r.resumeTasks(l.Claim.Room)
 		}
-		return false, keptAlarm
+		return isKept, keptAlarm
 	case e.Holder == lease.Idle:
 	case len(content.Members) == 0 && len(l.Journal.Entries) == 0:
 		if saved.After(lastUsed) {
@@ -217,13 +236,21 @@ func (r *removal) expired(e snapshot.Entry, l snapshot.LoadResult) (expired bool
 		if !r.dryRun {
 			r.cfg.Host.Release(l.Claim)
 		}
-		return false, keptCrashed
+		return isKept, keptCrashed
 	case kind == nil:
 		lastUsed = lastUsed.Add(defaultGrace)
 	default:
 		lastUsed = lastUsed.Add(kind.Grace)
 	}
-	return r.now.Sub(lastUsed) >= unused, ""
+	switch isSweep := r.command == nil && !r.dryRun; {
+	case r.now.Sub(lastUsed) < unused:
+		return isKept, ""
+	case !isSweep || err != nil || !content.HasLastWord(kind):
+		return isDeleted, ""
+	case content.LastTimer.After(r.now):
+		return isKept, ""
+	}
+	return isClosed, ""
 }
 
 // resumeTasks starts a room with unfinished work, in case the store has lost its reminder.

@@ -5,6 +5,8 @@
 // is in use again is never deleted. A claim shows who holds a room, not whether it has members. A host that unloads an
 // empty room therefore passes the claim to lease.Idle; the rooms of a crashed host are judged by their checkpoints.
 //
+// A sweep deletes only the rooms whose game would not notice. It has the others loaded, and they close.
+//
 // A room counts as unused from the moment when it is unloaded. If its host has crashed, an empty room counts from its last
 // save. The members of any other room may be reconnecting, so a sweep first releases its claim, and the room counts as
 // unused once the kind's grace period has passed after that.
@@ -67,6 +69,8 @@ type Host interface {
 	ResumeTasks(wire.RoomID)
 	// StartInTurn starts a room once the host has capacity for background work. It returns false if that takes too long.
 	StartInTurn(context.Context, wire.RoomID) bool
+	// Expire is like StartInTurn. The room closes once it is idle, and then calls ended, unless it has been used since the claim.
+	Expire(ctx context.Context, c snapshot.Claim, ended func()) bool
 }
 
 // Config configures a Service.

@@ -34,7 +34,7 @@ type world struct {
 
 func newWorld(t *testing.T) *world {
 	kinds := map[string]*rooms.Kind{
-		"hour":    {KeepFor: time.Hour, Durability: rooms.Journal()},
+		"hour":    {New: func() rooms.Handler { return new(rooms.Base) }, KeepFor: time.Hour, Durability: rooms.Journal()},
 		"forever": {KeepFor: rooms.ForEver, Durability: rooms.Journal()},
 	}
 	w := &world{t: t, store: memstore.New()}
@@ -58,6 +58,11 @@ func (w *world) ResumeTasks(id wire.RoomID)     { w.calls = append(w.calls, "res
 
 func (w *world) StartInTurn(_ context.Context, id wire.RoomID) bool {
 	w.calls = append(w.calls, "start "+string(id))
+	return true
+}
+
+func (w *world) Expire(_ context.Context, c snapshot.Claim, _ func()) bool {
+	w.calls = append(w.calls, "expire "+string(c.Room))
 	return true
 }
 

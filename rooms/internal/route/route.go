@@ -56,6 +56,7 @@ type Route struct {
 	admit   any // for Join: nil, or an admit.Func
 
 	readOnly bool
+	creates  bool
 }
 
 // New returns a route for values of type In to handlers of type H. call calls f.
@@ -67,6 +68,12 @@ func New[H, In, Out any](role Role, f any, call func(Event) ([]byte, error)) Rou
 // WithAdmit returns r with the admit function of rooms.OnAdmit.
 func (r Route) WithAdmit(f any) Route {
 	r.admit = f
+	return r
+}
+
+// Creating returns r as a route whose messages create their room.
+func (r Route) Creating() Route {
+	r.creates = true
 	return r
 }
 
@@ -103,6 +110,7 @@ type Any interface {
 		admit   any
 
 		readOnly bool
+		creates  bool
 	}
 }
 

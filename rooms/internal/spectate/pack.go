@@ -1,10 +1,10 @@
 package spectate
 
 import (
+	"maps"
 	"slices"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/rooms/internal/stream"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -26,6 +26,10 @@ type Packed struct {
 	Past      stream.Lineage `cbor:"7,keyasint,omitempty"`
 	Watched   bool           `cbor:"8,keyasint,omitempty"`
 	ClosedFor *int64         `cbor:"9,keyasint,omitempty"` // nanoseconds; nil unless the room plays out
+
+	ItemsBut map[int]viewer  `cbor:"20,keyasint,omitempty"` // by index in Items, from whom a message is kept
+	LogBut   map[int]viewer  `cbor:"21,keyasint,omitempty"` // the same for Log
+	Skipped  []wire.MemberID `cbor:"22,keyasint,omitempty"`
 }
 
 // Pack returns nil if the spectators' position does not fit into limit bytes.
@@ -36,15 +40,22 @@ func (f *Feed) Pack(now time.Time, limit int) *Packed {
 	b := &Packed{
 		Lost: f.rec.lost, Newest: f.rec.version, State: f.state, Version: f.version, Floor: f.log.Floor(),
 		Past: f.past.With(f.out.Epoch, f.log.Last()), Watched: f.watched(),
+		ItemsBut: map[int]viewer{}, LogBut: map[int]viewer{}, Skipped: slices.Sorted(maps.Keys(f.skipped)),
 	}
 	for seq := f.log.Floor() + 1; seq <= f.log.Last(); seq++ {
-		payload := f.log.Get(seq).Payload()
-		b.Log = append(b.Log, payload)
+		m := f.log.Get(seq)
+		for _, but := range m.Listed() {
+			b.LogBut[len(b.Log)] = viewer(but)
+		}
+		b.Log = append(b.Log, m.Payload())
 	}
 	for _, it := range slices.Concat(f.rec.items, f.rec.batch) {
 		if limit -= it.cost(); limit < 0 {
 			b.Lost = true
 			break
+		}
+		if it.But != 0 {
+			b.ItemsBut[len(b.Items)] = it.But
 		}
 		it.At -= now.UnixNano()
 		b.Items = append(b.Items, it)
@@ -63,12 +74,16 @@ func (f *Feed) Unpack(b *Packed) {
 	r, now := &f.rec, f.room.Wall()
 	f.state, f.version, f.past = b.State, b.Version, b.Past.Trimmed()
 	f.log.Reset(b.Floor)
-	for _, payload := range b.Log {
-		f.log.Add(peer.ToAll, nil, payload)
+	for i, payload := range b.Log {
+		f.logMessage(payload, b.LogBut[i])
+	}
+	for _, id := range b.Skipped {
+		f.skipped[id] = true
 	}
 	r.items, r.lost, r.version = b.Items, b.Lost, b.Newest
 	for i := range r.items {
 		r.items[i].At += now.UnixNano()
+		r.items[i].But = b.ItemsBut[i]
 		r.bytes += r.items[i].cost()
 	}
 	if b.Watched {

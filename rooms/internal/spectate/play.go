@@ -89,10 +89,10 @@ func (f *Feed) release(it item) {
 		}
 	default:
 		if it.Type == wire.TypeMessage {
-			f.log.Add(peer.ToAll, nil, it.Data)
+			f.logMessage(it.Data, it.But)
 		}
 		f.out.Frame = wire.Message{Type: it.Type, Seq: f.log.Last(), Key: it.Key, Payload: it.Data}.Append(f.out.Frame[:0])
-		f.broadcast()
+		f.broadcastBut(it.But, it.Type)
 	}
 }
 

@@ -56,6 +56,7 @@ type item struct {
 	// does not follow from the previous one.
 	Data     []byte
 	Keyframe []byte // the whole state, or nil
+	But      viewer `cbor:"-"` // from whom a message is kept, or 0; see Packed.ItemsBut
 }
 
 // typeGap is the type of an item that stands for lost ones.
@@ -175,9 +176,9 @@ func (f *Feed) Backdate(age time.Duration, update func()) {
 	}
 }
 
-// AddMessage records a message to all members.
-func (f *Feed) AddMessage(typ wire.Type, key uint32, payload []byte) {
+// AddMessage records a message to everybody but one user, which may be "".
+func (f *Feed) AddMessage(typ wire.Type, key uint32, payload []byte, but string) {
 	if r := &f.rec; r.records() {
-		r.add(&r.batch, item{Type: typ, Key: key, Data: bytes.Clone(payload)})
+		r.add(&r.batch, item{Type: typ, Key: key, Data: bytes.Clone(payload), But: viewerOf(but)})
 	}
 }

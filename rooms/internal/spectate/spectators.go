@@ -2,9 +2,9 @@
 //
 // Spectators are not members. The handler, checkpoints and the journal know
 // nothing of them, and nothing is addressed to them directly: they all receive
-// the same feed, so there is only one way to them, and it leads through the
-// delay. A spectator exists only while it is connected. Its resume token and
-// position are enough to continue.
+// the same feed, less what is kept from their own user, so there is only one way
+// to them, and it leads through the delay. A spectator exists only while it is
+// connected. Its resume token and position are enough to continue.
 package spectate
 
 import (
@@ -46,6 +46,8 @@ type Feed struct {
 	seats    map[wire.MemberID]*spectator
 	ports    map[stream.Port]int // the number of spectators behind each
 	owed     map[*spectator]struct{}
+	viewers  map[viewer]int         // the number of spectators of each user
+	skipped  map[wire.MemberID]bool // those that have not got all messages since they were greeted
 	servedAt time.Time
 	// awaited is when the last spectator's grace period ends. Until then the
 	// room acts as if it were still there.
@@ -70,6 +72,7 @@ func New(room Room, k *rooms.Kind, out *stream.Writer, shares bool) *Feed {
 		room: room, kind: k, out: out, shares: shares, log: stream.NewLog(k.ResumeMessages, k.ResumeBytes),
 		rec:   recording{room: room, delay: k.SpectatorDelay, reach: k.SpectatorReach, on: k.SpectatorDelay > 0, view: statesync.Member{ID: spectatorKey}},
 		seats: map[wire.MemberID]*spectator{}, ports: map[stream.Port]int{}, owed: map[*spectator]struct{}{},
+		viewers: map[viewer]int{}, skipped: map[wire.MemberID]bool{},
 	}
 }
 
@@ -143,8 +146,9 @@ func (f *Feed) Attach(p stream.Port, a peer.Attach) {
 	if reconnects {
 		gen++
 	}
-	s := &spectator{p, peer.Who{Handle: p.Handle(), Member: a.Member, Generation: gen}, a.Instance}
+	s := &spectator{p, peer.Who{Handle: p.Handle(), Member: a.Member, Generation: gen}, a.Instance, viewerOf(a.User)}
 	f.seats[a.Member] = s
+	f.viewers[s.viewer]++
 	f.ports[p]++
 	f.rec.on = !f.room.Closed()
 	f.greet(s, f.position(a))
@@ -163,6 +167,7 @@ type spectator struct {
 	port     stream.Port
 	who      peer.Who
 	instance wire.Instance
+	viewer   viewer
 }
 
 // position determines where a spectator's output continues.
@@ -175,7 +180,7 @@ func (f *Feed) position(a peer.Attach) wire.Attach {
 	switch {
 	case IsNew(&a):
 		at.How = wire.HowJoined
-	case continues && a.At.Seq >= f.log.Floor() && a.Why != peer.WhyBehind:
+	case continues && a.At.Seq >= f.log.Floor() && a.Why != peer.WhyBehind && !f.skipped[a.Member]:
 		at.How, at.Seq = wire.HowResumed, a.At.Seq
 	case !continues && a.At.Epoch != 0 && !f.kind.Durability.Journaled():
 		at.How = wire.HowRewound
@@ -187,10 +192,15 @@ func (f *Feed) position(a peer.Attach) wire.Attach {
 // state.
 func (f *Feed) greet(s *spectator, at wire.Attach) {
 	at.Count = uint64(at.Seq)
+	delete(f.skipped, s.who.Member)
 	s.port.Send(peer.KindAttached, peer.AppendAttached(f.out.Head[:0], s.who, f.room.Describe(at)), nil)
 	for seq := at.Seq + 1; seq <= f.log.Last(); seq++ {
-		payload := f.log.Get(seq).Payload()
-		f.out.Frame = wire.Message{Type: wire.TypeMessage, Seq: seq, Payload: payload}.Append(f.out.Frame[:0])
+		m := f.log.Get(seq)
+		if !m.Addresses(wire.MemberID(s.viewer)) {
+			f.skip(s)
+			continue
+		}
+		f.out.Frame = wire.Message{Type: wire.TypeMessage, Seq: seq, Payload: m.Payload()}.Append(f.out.Frame[:0])
 		f.send(s.port, peer.ToOnly, []wire.MemberID{s.who.Member})
 	}
 	f.repeatPause(s)
@@ -219,6 +229,9 @@ func (f *Feed) remove(s *spectator) {
 	}
 	delete(f.seats, s.who.Member)
 	delete(f.owed, s)
+	if f.viewers[s.viewer]--; f.viewers[s.viewer] == 0 {
+		delete(f.viewers, s.viewer)
+	}
 	if f.ports[s.port]--; f.ports[s.port] == 0 {
 		delete(f.ports, s.port)
 	}

@@ -59,7 +59,7 @@ func (a *arena) connect(why peer.Why) {
 }
 
 func (a *arena) say(text string) {
-	a.AddMessage(wire.TypeMessage, 0, []byte(text))
+	a.AddMessage(wire.TypeMessage, 0, []byte(text), "")
 	a.Play(false)
 }
 
@@ -110,7 +110,7 @@ func TestResumeGetsMissedMessages(t *testing.T) {
 func TestFullFeedLeavesAGap(t *testing.T) {
 	a, large := newArena(), make([]byte, wire.MaxPayload)
 	for range maxFeedBytes/len(large) + 10 {
-		a.AddMessage(wire.TypeEphemeral, 0, large)
+		a.AddMessage(wire.TypeEphemeral, 0, large, "")
 		a.Play(false)
 	}
 	if a.rec.bytes > maxFeedBytes || !a.rec.lost {

@@ -44,7 +44,7 @@ type Group struct {
 	Author    compat.ID         `cbor:"14,keyasint,omitempty"` // of Settings and the members' data
 
 	Spectators bool `cbor:"15,keyasint,omitempty"` // as in rooms.To
-	Private    bool `cbor:"16,keyasint,omitempty"` // Room is a new one for these members
+	Private    bool `cbor:"16,keyasint,omitempty"` // if Room is created, lists and quick play do not offer it
 
 	search  targetSearch
 	unnamed bool          // the name of Room is random
@@ -120,7 +120,7 @@ func (g *Group) Result(err error) rooms.TransferResult {
 // NewGroup returns a group of plan's members, which have the given users and claims.
 func (d *Outgoing) NewGroup(plan *Redirect, to rooms.To, users []string, claims [][]byte) (*Group, error) {
 	g := &Group{Room: plan.Room, Find: to.Find, Existing: to.Existing, Labels: plan.Labels, Settings: plan.Settings, Request: d.requestID(plan)}
-	g.Spectators, g.Private = to.Spectators, to.Name == "" && !to.Find
+	g.Spectators, g.Private = to.Spectators, !to.Find
 	g.unnamed = to.Name == "" && !plan.ForOwner
 	copy(g.Request[:], offerPrefix)
 	for i, x := range plan.Members {

@@ -65,7 +65,7 @@ func LogKind() rooms.Kind {
 	return rooms.Kind{
 		Name: "log", CreatedBy: rooms.Rooms, KeepFor: 30 * 24 * time.Hour,
 		New:    func() rooms.Handler { return &logRoom{} },
-		Routes: []rooms.Route{rooms.OnJoin((*logRoom).join), rooms.OnMessage((*logRoom).put), rooms.OnMessage((*logRoom).get)},
+		Routes: []rooms.Route{rooms.OnJoin((*logRoom).join), rooms.Creating(rooms.OnMessage((*logRoom).put)), rooms.OnMessage((*logRoom).get)},
 	}
 }
 
@@ -74,8 +74,7 @@ type logRoom struct {
 	part Part
 }
 
-func (l *logRoom) State() any                        { return &l.part }
-func (l *logRoom) Start(r rooms.Room, _ rooms.Start) { r.SetPrivate(true) } // a list would reveal the ID
+func (l *logRoom) State() any { return &l.part }
 
 func (l *logRoom) join(rooms.Room, rooms.Member, struct{}) error {
 	return rooms.Refuse("a log has no members")

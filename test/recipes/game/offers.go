@@ -130,7 +130,6 @@ type postal struct {
 func (p *postal) State() any { return p }
 
 func (p *postal) begin(r rooms.Room, from string, in Offer) (any, error) {
-	r.SetPrivate(true)
 	p.Terms = in
 	return nil, nil
 }

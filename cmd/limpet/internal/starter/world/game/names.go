@@ -26,8 +26,10 @@ func nameKind() rooms.Kind {
 		CreatedBy:  rooms.Rooms,
 		KeepFor:    rooms.ForEver,
 		EmptyAfter: time.Second,
-		Routes:     []rooms.Route{rooms.OnJoin((*nameRoom).join), rooms.OnMessage((*nameRoom).claim), rooms.OnMessage((*nameRoom).release)},
-		Constants:  map[string]any{"minName": minName, "maxName": maxName},
+		Routes: []rooms.Route{
+			rooms.OnJoin((*nameRoom).join), rooms.Creating(rooms.OnMessage((*nameRoom).claim)), rooms.OnMessage((*nameRoom).release),
+		},
+		Constants: map[string]any{"minName": minName, "maxName": maxName},
 	}
 }
 
