@@ -240,8 +240,9 @@ func TestScriptedRoomsNeedTheirSettings(t *testing.T) {
 		ann := s.dialAs("ann", client.Config{})
 		for mode, name := range map[wire.Mode]string{wire.ModeAny: "", wire.ModeJoinOrCreate: "mistyped"} {
 			_, err := ann.Join(s.t.Context(), mode, "club", name, nil)
-			if s.wantCode("join", err, wire.CodeNoRoom); !strings.Contains(fmt.Sprint(err), "settings") {
-				t.Errorf("the error %v does not name the cause", err)
+			s.wantCode("join", err, wire.CodeNoRoom)
+			if strings.Contains(fmt.Sprint(err), "settings") {
+				t.Errorf("the error %v shows the kind's rules to the player", err)
 			}
 		}
 		_, err := s.dialAs("ann", s.ticketFor("club/early")).Join(s.t.Context(), wire.ModeJoinOrCreate, "club", "early", nil)
