@@ -81,7 +81,10 @@ func (p *Plan) visitFailed(o Outcome) Step {
 		return next
 	}
 	p.detour.visiting = false
+	hasGone := e.Code == wire.CodeNoRoom || e.Code == wire.CodeRoomClosed
 	switch {
+	case p.detour.occasion == afterRoomExists && hasGone && p.memberships < maxMemberships: // her old member's leave may have closed it
+		return p.beginMembership()
 	case !rulesOutOtherRooms(e.Code):
 		return p.continueDetour()
 	case p.detour.occasion == beforeAdmission:

@@ -29,6 +29,8 @@ const (
 var (
 	errNoSeat      = reason.With(wire.Refuse(wire.CodeRoomFull, "the room holds no seat for the player"), reason.NoSeat)
 	errSeatInDoubt = reason.With(stream.Busy("the player's other connection is being checked"), reason.SeatInDoubt)
+	// errClosing makes the gateway ask until the room has gone, which the leave of the player's old member may have closed.
+	errClosing = reason.With(stream.Busy("the room is closing"), reason.SeatInDoubt)
 )
 
 // reclaim is what the room knows about the attempts to reclaim one member.
@@ -101,10 +103,7 @@ func (r *Room) OfferSeat(now time.Time, p Port, a *peer.Attach) reason.Code {
 		return reason.None
 	case superseded:
 		r.supersede(best)
-		if !r.ending.on {
-			return reason.None
-		}
-		fallthrough // the gateway asks again, and finds that the room has gone
+		return reason.None
 	case inDoubt:
 		stream.Refuse(p, *a, errSeatInDoubt)
 		return reason.SeatInDoubt
