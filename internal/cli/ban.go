@@ -21,7 +21,7 @@ func runBan(ctx context.Context, args []string, std Streams) int {
 	var o opsFlags
 	var length, reason string
 	f := flags.New("limpet ban", "Bans a user (the token's subject, a guest ID, or an address hash from limpet player) and "+
-		"kicks them from all rooms, replacing any earlier ban. Returns once durable; unresponsive nodes catch up later."+aboutIncomplete)
+		"kicks them from all rooms. An earlier ban that lasts longer stays. Returns once durable; unresponsive nodes catch up later."+aboutIncomplete)
 	f.Operands("USER", 1, 1)
 	o.register(f)
 	f.String(&length, "for", "24h", "TIME", "duration, up to 3650d", func(s string) error {

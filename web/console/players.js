@@ -132,11 +132,11 @@ async function kick(user) {
 async function ban(user) {
   const warning = `${nobody(user)}, so the ban affects nobody so far. A ban takes an ID, not a display name.`;
   const who = await described(user);
-  const answer = await ask({ title: `Ban ${who}?`, text: unknown ? warning : 'The player is kicked from all rooms and cannot connect until the ban expires.', ok: 'Ban', bad: true,
+  const answer = await ask({ title: `Ban ${who}?`, text: unknown ? warning : 'The player is kicked from all rooms and cannot connect until the ban expires. An earlier ban that lasts longer stays.', ok: 'Ban', bad: true,
     fields: [{ label: 'duration', choices: TIMES, value: `${24 * HOUR}` }, { label: 'reason, shown to the player', value: 'banned by the operators', most: 200 }] });
   if (answer && await act('', async () => {
     const done = await post('/v1/ban', { user, for: Number(answer[0]), reason: answer[1] });
-    return done.unknown ? warning : `${who} is banned`;
+    return done.unknown ? warning : `${who} is banned until ${clock(done.ban.until)}`;
   })) refresh(null, opened().question);
 }
 

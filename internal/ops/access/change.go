@@ -13,7 +13,7 @@ import (
 // MaxDuration is the maximum duration of a ban.
 const MaxDuration = 10 * 365 * 24 * time.Hour
 
-// SetBan bans a user, replacing any existing ban. It returns once the change is durable.
+// SetBan bans a user, unless she has a ban that lasts longer. It returns the ban that applies, once that is durable.
 func (k *Keeper) SetBan(ctx context.Context, b Ban, length time.Duration) (Ban, Update, error) {
 	switch {
 	case b.User == "":
@@ -29,8 +29,15 @@ func (k *Keeper) SetBan(ctx context.Context, b Ban, length time.Duration) (Ban, 
 	}
 	b.Since = k.Now().UTC().Truncate(time.Second)
 	b.Until = b.Since.Add(length)
-	n, err := k.change(ctx, func(r *Rules) (rows, error) { return setRow(r.bans[b.User].row, rule{Ban: &b}) })
-	return b, n, err
+	applies := b
+	n, err := k.change(ctx, func(r *Rules) (rows, error) {
+		applies = b
+		if had := r.banLocked(b.User, k.Now()); had != nil && had.Until.After(b.Until) {
+			applies = *had
+		}
+		return setRow(r.bans[b.User].row, rule{Ban: &applies})
+	})
+	return applies, n, err
 }
 
 // StoredBan is like Rules.Ban, but asks the store, so that it also finds a ban that has not reached this host.

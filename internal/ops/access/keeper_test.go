@@ -84,3 +84,17 @@ func TestStoreGetsBansBack(t *testing.T) {
 		t.Errorf("still banned: %v", err)
 	}
 }
+
+func TestTheLongerBanApplies(t *testing.T) {
+	store := new(memTable)
+	for _, step := range []struct {
+		length       time.Duration
+		reason, want string
+	}{{24 * time.Hour, "day", "day"}, {time.Hour, "hour", "day"}, {48 * time.Hour, "days", "days"}} {
+		k := keeperAt(store) // which has not heard of the earlier ones
+		b, _, err := k.SetBan(t.Context(), Ban{User: "ann", Reason: step.reason}, step.length)
+		if err != nil || b.Reason != step.want || k.Rules().Ban("ann", k.Now()).Reason != step.want {
+			t.Errorf("after a ban for %s: %+v, %v; want %s", step.length, b, err, step.want)
+		}
+	}
+}
