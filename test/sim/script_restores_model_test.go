@@ -181,15 +181,23 @@ func (k *bookkeeper) undoAfterRefusal() {
 // undoAs undoes a target that stands for a change.
 func (k *bookkeeper) undoAs(target, id string) {
 	change, reached := k.run(restore.Request{Action: restore.ActionUndo, Target: target})
-	conflicts := map[string]bool{}
+	conflicts, wanted := map[string]bool{}, map[*itemBook]int{}
 	for _, b := range reached {
-		if i := b.toUndo(id); i >= 0 && b.amount != b.entries[i].after && b.amount != b.entries[i].before {
-			conflicts[b.room] = true
+		i := b.toUndo(id)
+		if i < 0 {
+			continue
+		}
+		e := b.entries[i]
+		wanted[b] = e.before
+		if b.amount != e.after && b.amount != e.before { // what the game has changed since stays
+			wanted[b] += b.amount - e.after
+			overdraws := wanted[b] < 0 && min(e.before, e.after, b.amount) >= 0
+			conflicts[b.room] = conflicts[b.room] || overdraws || i < len(b.entries)-1
 		}
 	}
 	for _, b := range reached {
 		if i := b.toUndo(id); i >= 0 && !conflicts[b.room] {
-			b.set(change, b.entries[i].before, "", i)
+			b.set(change, wanted[b], "", i)
 		}
 	}
 }

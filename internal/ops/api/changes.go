@@ -94,6 +94,8 @@ type Copy struct {
 	Time    time.Time `json:"time"`
 	Saved   time.Time `json:"saved"` // the room had this state at least from then until Time
 	Expires time.Time `json:"expires"`
+	// Applied is set if the copy is from an edit that is known to have taken effect.
+	Applied bool `json:"applied,omitempty"`
 }
 
 // CopiesOrder selects rooms, including those that are gone: Room, or those of Kind, or all.

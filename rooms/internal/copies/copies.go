@@ -53,6 +53,7 @@ func (k *Keeper) entriesOf(ctx context.Context, rooms []wire.RoomID) ([][]entry,
 			if e.hasEdit() {
 				mark := e.mark(nil).Key
 				e.unconfirmed = slices.ContainsFunc(copies, func(c snapshot.Copy) bool { return c.Key == mark })
+				e.Applied = !e.unconfirmed
 			}
 			all[i] = append(all[i], e)
 		}
