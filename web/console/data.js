@@ -118,7 +118,7 @@ export const userButtons = (user, deleted) => [
       if (!d.done) return visible(`The deletion is recorded, and hosts will finish it. It waits for ${d.waiting}`);
       deleted();
       scan({ mentions: user });
-      learnName(user, '');
+      learnName(user, '', []);
       return `${who} was deleted, with ${some(d.erased.length, 'room')}`;
     });
   }, 'bad')];

@@ -1,9 +1,9 @@
 // What happened, as a list that reads from the newest event to the oldest.
 import { h, renew } from './dom.js';
 import { isModerator } from './identity.js';
-import { userName } from './names.js';
+import { ownerOf, userName } from './names.js';
 import { open } from './room.js';
-import { clock, few, visible, zone } from './text.js';
+import { clock, few, quoted, visible, zone } from './text.js';
 
 /** @typedef {{time: string, what: string, node?: string, room?: string, member?: number, user?: string, conn?: string, operator?: string, text?: string,
  *   cause?: string, detail?: string, seconds?: number, ongoing?: boolean, worst_ms?: number, rtt_ms?: number}} Event */
@@ -25,10 +25,11 @@ export const userLink = (user, name) => h('a', { href: `#players?user=${encodeUR
 export const nodeLink = (name) => h('a', { class: 'node', href: `#node?name=${encodeURIComponent(name)}` }, visible(name));
 
 /** What happened, with the room's name as a link. @param {Event} e @returns {(Node | string)[]} */
-function said({ what, text = what.replaceAll('_', ' '), room }) {
+function said({ what, text = what.replaceAll('_', ' '), room, user }) {
   const at = room ? text.indexOf(room) : -1;
   if (!room) return [visible(text)];
-  return at < 0 ? [visible(text), ' ', roomLink(room)] : [visible(text.slice(0, at)), roomLink(room), visible(text.slice(at + room.length))];
+  const owner = user ? '' : ownerOf(room), link = [roomLink(room), owner && ` (${quoted(owner)})`];
+  return at < 0 ? [visible(text), ' ', ...link] : [visible(text.slice(0, at)), ...link, visible(text.slice(at + room.length))];
 }
 
 /** @param {Event} e @param {string} [about] the user whose events these are */

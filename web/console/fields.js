@@ -4,6 +4,7 @@ import { ask, toast } from './asking.js';
 import { oneAtATime } from './common/buttons.js';
 import { h, sayOrHide } from './dom.js';
 import { changeTable, editButton, formatted } from './editor.js';
+import { describedRoom } from './names.js';
 import { order } from './orders.js';
 import { count, message, some, visible } from './text.js';
 
@@ -168,7 +169,7 @@ export class Fields {
 
 /**
  * Shows what an edit would change, and any conflict with the game. Resolves with the import that the operator has confirmed, or null.
- * @param {object} change an import with an edit
+ * @param {{room: string}} change an import with an edit
  */
 async function review(change) {
   let conflict = '';
@@ -182,7 +183,7 @@ async function review(change) {
     return null;
   }
   const force = Boolean(conflict);
-  const confirmed = await ask({ title: `Save ${some(would.count, 'change')}?`, text: conflict, detail: changeTable(would.changes),
+  const confirmed = await ask({ title: `Save ${some(would.count, 'change')} to ${await describedRoom(change.room)}?`, text: conflict, detail: changeTable(would.changes),
     ok: force ? 'Save anyway' : 'Save', bad: force });
   return confirmed && { ...change, force };
 }

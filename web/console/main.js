@@ -83,7 +83,8 @@ let refused = false; // the operator has closed the dialog without a token
 async function askToken() {
   if (refused || $('ask').open) return;
   const where = installation.served ? `the word after “destroy” in ${installation.token_file} on the server` : 'a token from this node\'s --ops-token-file';
-  const answer = await ask({ title: 'Sign in', text: `Enter the token that you were given, or ${where}. It is stored only in this tab.`, fields: [{ label: 'token', secret: true }], ok: 'Sign in' });
+  const wrong = token.get() ? 'That token is not valid. ' : '';
+  const answer = await ask({ title: 'Sign in', text: `${wrong}Enter the token that you were given, or ${where}. It is stored only in this tab.`, fields: [{ label: 'token', secret: true }], ok: 'Sign in' });
   refused = answer === null;
   if (!answer) return;
   token.set(answer[0].trim());

@@ -9,17 +9,20 @@ const RETRY_MS = 10_000;
 const MOST = 2000; // names that are kept
 const AT_ONCE = 50; // as api.MaxProfiles
 
-/** @type {Map<string, {name: string, until: number}>} */
+/** @type {Map<string, {name: string, rooms: string[], until: number}>} */
 const known = new Map();
 /** Users whose names are wanted, or on their way. @type {Set<string>} */
 const wanted = new Set();
 let lookups = Promise.resolve();
 
-/** Records a user's name, which may be '', and shows it wherever the page names her. @param {string} user @param {string} name */
-export function learnName(user, name, keptMs = KEPT_MS) {
+/**
+ * Records a user's name, which may be '', and shows it wherever the page names her.
+ * @param {string} user @param {string} name @param {string[]} rooms her own
+ */
+export function learnName(user, name, rooms, keptMs = KEPT_MS) {
   const changed = (known.get(user)?.name ?? '') !== name;
   known.delete(user);
-  known.set(user, { name, until: Date.now() + keptMs });
+  known.set(user, { name, rooms, until: Date.now() + keptMs });
   for (const oldest of known.keys()) {
     if (known.size <= MOST) break;
     known.delete(oldest);
@@ -44,8 +47,9 @@ async function lookUp() {
   const profiles = await post('/v1/data/profiles', { users }, 3).then((page) => page.profiles, () => undefined); // the IDs stay on the page
   for (const user of users) {
     wanted.delete(user);
-    if (profiles) learnName(user, profiles.find((p) => p.user === user)?.name ?? '');
-    else learnName(user, known.get(user)?.name ?? '', RETRY_MS);
+    const own = profiles?.filter((p) => p.user === user), { name = '', rooms = [] } = known.get(user) ?? {};
+    if (own) learnName(user, own.find((p) => p.name)?.name ?? '', own.map((p) => p.room));
+    else learnName(user, name, rooms, RETRY_MS);
   }
 }
 
@@ -57,4 +61,17 @@ export async function described(user) {
   if (!nameOf(user) && wanted.has(user)) await lookups;
   const name = nameOf(user);
   return name && name !== user ? `${quoted(name)} (${quoted(user)})` : quoted(user);
+}
+
+/** Returns the name of the user whose own room this is, as far as it is known, or ''. @param {string} room */
+export function ownerOf(room) {
+  const user = room.slice(room.indexOf('/') + 1), name = nameOf(user);
+  return name !== user && known.get(user)?.rooms.includes(room) ? name : '';
+}
+
+/** Names a room in a sentence, with its owner if it has one. @param {string} room */
+export async function describedRoom(room) {
+  if (!ownerOf(room)) await lookups;
+  const name = ownerOf(room);
+  return name ? `${visible(name)} (${room})` : room;
 }

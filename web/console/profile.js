@@ -33,7 +33,7 @@ export async function showProfile({ user, room = '' }) {
   due = Date.now() + EVERY;
   profiles.sort((a, b) => Number(!a.name) - Number(!b.name) || a.room.localeCompare(b.room));
   const name = profiles[0]?.name;
-  if (user) learnName(user, name ?? '');
+  if (user) learnName(user, name ?? '', profiles.map((p) => p.room));
   say($('player-name'), visible(name || user || room));
   say($('player-id'), visible(name ? user ?? '' : ''));
   if (isModerator()) return;

@@ -3,6 +3,7 @@ import { get, post } from './api.js';
 import { ask, toast } from './asking.js';
 import { h, say, table } from './dom.js';
 import { reworded } from './installation.js';
+import { describedRoom } from './names.js';
 import { clock, count, message, some, visible } from './text.js';
 
 /**
@@ -30,6 +31,9 @@ export function differences(changes, total = changes.length) {
 
 /** @param {string[][]} rows */
 const roomTable = (rows) => table(['room', 'result'], rows.map((row) => row.map((text) => h('div', { class: 'wrap' }, visible(text)))));
+
+/** Adds the owners to the rooms of such a table. @param {string[][]} rows */
+const withOwners = (rows) => Promise.all(rows.map(async ([room, result]) => [await describedRoom(room), result]));
 
 /** @param {Amounts} a */
 const amount = (a) => (a.rooms ? `by ${a.total.toLocaleString('en')} in ${some(a.rooms, 'room')}` : '–');
@@ -105,13 +109,13 @@ export class Plan {
 }
 
 /** Shows a plan, and asks whether to apply it. @param {Plan} plan @param {string} verb @param {string[]} conflicts that it would win */
-function confirm(plan, verb, conflicts) {
+async function confirm(plan, verb, conflicts) {
   const { rooms, overwritten, fields = [] } = plan.totals;
   const sums = table(['field', 'rooms', 'raised', 'lowered'], fields.slice(0, MOST).map((f) => [visible(f.field), count(f.rooms), amount(f.raised), amount(f.lowered)]));
   const notes = [...conflicts, overwritten ? `This overwrites later changes in ${some(overwritten, 'room')}.` : '', plan.shortfall, ...plan.warnings];
   return ask({ title: `${fields.length ? 'Change' : 'Bring back'} ${some(rooms, 'room')}?`, ok: conflicts.length ? `${verb} anyway` : verb, bad: true, wide: true,
     text: `${some(rooms, 'room')} would change${plan.others}.`,
-    detail: h('div', { class: 'stack' }, rooms > 1 && fields.length ? sums : null, roomTable(plan.changes.slice(0, IN_DIALOG)),
+    detail: h('div', { class: 'stack' }, rooms > 1 && fields.length ? sums : null, roomTable(await withOwners(plan.changes.slice(0, IN_DIALOG))),
       ...notes.filter(Boolean).map((text) => h('p', { class: 'note' }, visible(text)))) });
 }
 
@@ -146,7 +150,7 @@ export async function takeBack(request, verb, out) {
   } finally {
     running = false;
   }
-  const rows = [...plan.problems, ...plan.changes], missed = failure || plan.shortfall;
+  const rows = await withOwners([...plan.problems, ...plan.changes]), missed = failure || plan.shortfall;
   say(out.note, visible(failure && !confirmed ? `Nothing was changed: ${failure}.` : `${status()}.${missed && ` It is incomplete: ${missed}.`}`));
   out.rooms.replaceChildren(...(rows.length ? [roomTable(rows)] : []));
   out.note.scrollIntoView({ block: 'nearest' });

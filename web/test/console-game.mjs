@@ -50,7 +50,7 @@ export async function runsTheGame(page, player, { at, token, operate }) {
   await field('Card.Name').fill(NAME);
   await operate('data', 'set', room, 'Card.Rating', '1234', '--yes');
   await click('Review and save');
-  await confirm('Save 1 change?');
+  await confirm(`Save 1 change to ${first} (${room})?`);
   await playerIs(NAME);
   await page.waitForFunction(() => document.querySelector('[data-field="Card.Rating"]').value === '1234');
 
@@ -58,7 +58,7 @@ export async function runsTheGame(page, player, { at, token, operate }) {
   await shows('#edits li', new RegExp(`Edited.*field Card.Name.*${NAME}.* Card.Name: "${first}" → "${NAME}"`));
   await shoot('console-changes');
   await click('Undo', '#edits');
-  await confirm(NAME);
+  await confirm(`${NAME} (${room})`);
   await playerIs(first);
 
   // The same field changes.

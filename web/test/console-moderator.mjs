@@ -20,6 +20,9 @@ export async function moderates(browser, { url, at, tokenFile }) {
   const name = await player.innerText('#name');
 
   await page.goto(at);
+  await page.fill('#ask input', 'wrong');
+  await page.click('#ask-ok');
+  await shows('#ask[open]', 'not valid');
   await page.fill('#ask input', TOKEN);
   await page.click('#ask-ok');
   await shows('#results-title', 'Recent players');
