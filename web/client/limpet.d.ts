@@ -449,6 +449,8 @@ export interface Account {
    * if the only one had not played, and after moveLogin or dismissSetAside. signOut returns to the latest in any case.
    */
   setAside?: number;
+  /** The ID of the player to whom signOut and moveLogin lead, if there is one, even while `setAside` is 0. */
+  otherPlayer?: string;
   /** In a frame, where signIn rejects: the server's own address, to which the page can link. Otherwise ''. */
   signInAt?: string;
 }

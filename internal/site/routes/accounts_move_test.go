@@ -48,6 +48,19 @@ func TestALoginMovesInOneStep(t *testing.T) {
 	})
 }
 
+func TestAPlayerWhoseLoginHasMovedIsNamedButNotOffered(t *testing.T) {
+	simulate(t, func(c *cluster) {
+		phone, computer, old := c.switched()
+		young := phone.user
+		computer.become(old.User, moveLogin)
+		phone.become(old.User, asBea)
+		phone.offers("0")
+		if got := phone.lose("/auth/account"); !strings.Contains(got, `"otherPlayer":"`+young) {
+			c.Errorf("the phone's other player is not named: %s", got)
+		}
+	})
+}
+
 func TestARefusedMoveChangesNothing(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		phone, computer, old := c.switched()
