@@ -123,7 +123,7 @@ func (c *chat) rename(_ rooms.Room, m rooms.Member, in Rename) error {
 
 // nameFor returns the name of a member who has chosen one, or none. It appends a number if another member has that name.
 func (c *chat) nameFor(m rooms.Member, chosen string) string {
-	name := cmp.Or(text.Name(chosen, MaxName), text.Name(m.User(), MaxName))
+	name := cmp.Or(text.Name(chosen, MaxName), text.User(m.User(), MaxName))
 	if name == "" || name == Host {
 		name = "guest"
 	}

@@ -61,7 +61,7 @@ func TestNamelessAreGuests(t *testing.T) {
 	if _, err := rt.TryJoin("", `ann`); err == nil || err.Error() != "refused: join data must be a JSON object with name" {
 		t.Errorf("join with garbled data: %v", err)
 	}
-	first, second := rt.Join("", `{"name":" "}`), rt.Join("", nil)
+	first, second := rt.Join("guest~kvk5bmovnitwsqp66q4iwst5", `{"name":" "}`), rt.Join("", nil)
 	first.Input("hi")
 	second.Input("ho")
 	expect(t, second, "1 guest: hi", "2 guest 2: ho")

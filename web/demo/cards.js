@@ -7,7 +7,7 @@ enter('cards', { nameIn: (room) => room.shared.seats.find((seat) => seat.player 
   room.each(room.shared.seats, (seat) => {
     const line = add($('seats'), 'li');
     room.follow(({ turn }) => {
-      line.textContent = `${seat.name}: ${seat.cards} cards, ${seat.wins} won`;
+      line.textContent = `${seat.name}: ${seat.cards} ${seat.cards === 1 ? 'card' : 'cards'}, ${seat.wins} won`;
       line.className = `${seat.player === turn ? 'turn' : ''} ${seat.away ? 'away' : ''}`;
     });
     return () => line.remove();

@@ -55,7 +55,7 @@ export class Controls {
   }
 
   #key(e, down) {
-    if (e.target instanceof HTMLInputElement || e.ctrlKey || e.metaKey || e.altKey) return;
+    if (e.target.closest?.('input, select') || e.ctrlKey || e.metaKey || e.altKey) return;
     if (e.code === 'Space' || e.key === 'Shift') {
       if (e.target instanceof HTMLButtonElement) return;
       if (down && !e.repeat) this.dash();

@@ -1,9 +1,9 @@
 // The way into a room, which the pages of the small samples share.
 /// <reference path="limpet-kinds.d.ts" />
 import { connect } from './client/limpet.js';
+import { explain, showOverlay } from './client/overlay.js';
 import { oneAtATime } from './common/buttons.js';
 import { heldRoom, linkedRoom, savedName, saveName, sitDown } from './seat.js';
-import { INTERRUPTIONS } from './status.js';
 
 /** @param {string} id @returns {any} */
 export const $ = (id) => document.getElementById(id);
@@ -20,24 +20,21 @@ export const note = (text) => { $('notice').textContent = text; };
  * @param {(room: import('./client/limpet.js').Room<K>) => void} play
  */
 export function enter(kind, { nameIn, filter }, play) {
-  const client = connect();
+  const client = connect(), overlay = showOverlay(client);
   const join = oneAtATime(async (/** @type {string} */ name) => {
     const data = { name: savedName() };
     try {
-      const room = await client.join(kind, name, { data, filter: name ? undefined : filter });
+      const room = overlay.watch(await client.join(kind, name, { data, filter: name ? undefined : filter }));
       sitDown(room, data, { name: nameIn(room) });
       note('');
       $('enter').hidden = true;
       $('room').hidden = false;
       $('link').href = `#${room.name}`;
-      room.on('status', ({ status }) => note(INTERRUPTIONS[status] ?? ''));
-      room.on('notice', ({ text }) => note(text));
-      room.on('failed', ({ text }) => note(text));
-      room.on('left', ({ text, reason }) => note(`You left the room: ${text || reason}`));
+      room.on('failed', ({ reason, text }) => { if (reason === 'refused') note(text); });
       play(room);
     } catch (/** @type {any} */ err) {
       $('enter').hidden = false;
-      note(err.text || err.message);
+      note(err.reason ? explain(err) : err.message);
     }
   }, $('enter').querySelectorAll('button'));
 

@@ -1,11 +1,12 @@
 // A beach at night (games/lantern). The room shows this page what its player's lantern lights, and no more.
 /// <reference path="limpet-kinds.d.ts" />
 import { connect } from './client/limpet.js';
+import { showOverlay } from './client/overlay.js';
 import { Controls } from './controls.js';
 import { linkedRoom, savedName, sitDown } from './seat.js';
-import { INTERRUPTIONS } from './status.js';
 
 const SIZE = 4000, LIGHT = 320; // of the beach, and how far a lantern shines
+const FIRE = SIZE / 2; // players meet there, because they see only what their own light reaches
 
 /**
  * @typedef {import('./limpet-kinds.js').Beach} Beach
@@ -23,7 +24,8 @@ const tell = (text) => { /** @type {HTMLElement} */ (document.getElementById('to
 const beach = canvas('beach'), map = canvas('map'), g = brush(beach);
 const controls = new Controls(beach, { ownPlace: () => ({ x: innerWidth / 2, y: innerHeight / 2 }) });
 const name = savedName() || 'limpet';
-connect().join('lantern', linkedRoom() || 'beach', { data: name }).then(play, (err) => tell(err.message));
+const client = connect();
+showOverlay(client).watch(client.join('lantern', linkedRoom() || 'beach', { data: name })).then(play);
 
 /** @param {import('./client/limpet.js').Room<'lantern'>} room */
 function play(room) {
@@ -32,16 +34,11 @@ function play(room) {
   Object.assign(window, { room }); // for the curious, and tests
 
   let way = '';
-  const walking = setInterval(() => { // says where to walk when that changes
+  setInterval(() => { // says where to walk when that changes
     const { x, y } = controls.wish(), is = `${x} ${y}`;
-    if (is !== way) room.send({ type: 'Way', x, y }, { latest: 'way' });
+    if (is !== way && room.state !== 'left') room.send({ type: 'Way', x, y }, { latest: 'way' });
     way = is;
   }, 50);
-  room.on('notice', ({ text }) => tell(text));
-  room.on('left', ({ reason }) => {
-    clearInterval(walking);
-    tell(`You left the room: ${reason}`);
-  });
 
   (function frame() {
     const self = players.get(room.member);
@@ -52,11 +49,12 @@ function play(room) {
   /** @param {Player} me */
   function draw(me) {
     sand(me);
+    fire();
     for (const c of crabs.values()) crab(room.smooth(c));
     for (const p of players.values()) walker(room.smooth(p));
     night(me);
     drawMap(me, room.shared);
-    tell(INTERRUPTIONS[room.status] ?? `${me.found} found · ${crabs.size} in your light`);
+    tell(`${me.found} found · ${crabs.size} in your light`);
   }
 }
 
@@ -73,6 +71,13 @@ function sand({ x, y }) {
     g.beginPath();
     for (let at = x - LIGHT; at < x + LIGHT; at += 20) g.lineTo(at, row + Math.sin(at / 50 + row) * 6);
     g.stroke();
+  }
+}
+
+function fire() {
+  for (const [radius, color] of /** @type {const} */ ([[44, '#ff7a2f44'], [24, '#ff7a2f'], [12, '#ffe9a8']])) {
+    g.fillStyle = color;
+    disc(FIRE, FIRE, radius);
   }
 }
 
@@ -130,6 +135,10 @@ function drawMap(me, { players, crabs }) {
   m.fillStyle = '#ffe9a833';
   m.beginPath();
   m.arc(me.x * scale, me.y * scale, LIGHT * scale, 0, 2 * Math.PI);
+  m.fill();
+  m.fillStyle = '#ff7a2f';
+  m.beginPath();
+  m.arc(FIRE * scale, FIRE * scale, 6, 0, 2 * Math.PI);
   m.fill();
   m.fillStyle = '#c4532d';
   for (const c of crabs.values()) m.fillRect(c.x * scale - 1, c.y * scale - 1, 2, 2);

@@ -1,5 +1,6 @@
 import { keepCompany } from './bots.js';
 import { connect } from './client/limpet.js';
+import { explain, showOverlay } from './client/overlay.js';
 import { oneAtATime } from './common/buttons.js';
 import { Controls } from './controls.js';
 import { Dev, nameOf } from './dev.js';
@@ -19,6 +20,7 @@ const query = new URLSearchParams(location.search);
 const given = query.getAll('gateway'); // ?gateway=ws://... may repeat
 const newClient = (options) => connect(given.length > 0 ? given : undefined, options);
 const client = newClient();
+const overlay = showOverlay(client);
 const view = new View($('pool'));
 const hud = new Hud();
 const panel = new Panel(client);
@@ -35,7 +37,7 @@ async function enterPool(pool, mode, filter) {
   try {
     play(await joined(pool, mode, filter));
   } catch (err) {
-    lobby.show(err.reason === 'room_full' ? `${pool || 'Every pool'} is full.` : `Could not join ${pool || 'a pool'}: ${err.message}`);
+    lobby.show(err.reason === 'room_full' ? `${pool || 'Every pool'} is full.` : err.reason ? explain(err) : err.message);
   } finally { lobby.busy(false); }
 }
 
@@ -52,7 +54,7 @@ async function joined(pool, mode, filter) {
 }
 
 function play(joinedRoom) {
-  room = joinedRoom;
+  room = overlay.watch(joinedRoom);
   sitDown(room, lobby.profile, room.shared.players.get(room.member));
   $('room-name').textContent = room.name;
   document.title = `${room.name} · Limpet`;
@@ -71,8 +73,7 @@ function listen(r) {
   r.each(players, (p) => { if (playing) hud.toast(`${p.name} joined`); });
   playing = true;
   r.on('message', (m) => rammed(m.json));
-  r.on('notice', ({ text }) => hud.toast(text, 'bad'));
-  r.on('left', ({ reason, text }) => left(r, reason, text));
+  r.on('left', () => left(r));
 }
 
 /** What there is to draw now: the own limpet ahead of the room, the others a little behind it. */
@@ -99,17 +100,16 @@ function rammed({ by, on, lost }) {
   if (by === room.member) hud.toast(lost > 0 ? `${lost} knocked loose` : `${hit.name} holds on`);
 }
 
+// A toast tells what has happened. How things are now is in the overlay, and disappears when it is over.
 function tell(kind, text, tone) {
-  if (['status', 'dropped', 'resumed', 'waiting', 'moved', 'store'].includes(kind)) hud.toast(text, tone);
+  if (['dropped', 'resumed', 'waiting', 'moved', 'store'].includes(kind)) hud.toast(text, tone);
 }
 
-function left(r, reason, text) {
+function left(r) {
   if (r !== room) return;
   room = scene = null;
   document.title = 'Limpet · the tide pool';
-  const why = { left: '', replaced: 'You are playing in another window.', room_closed: 'The pool was closed.', kicked: 'You were removed from the pool.',
-    grace_over: 'You were away for too long.', ended: 'That pool has ended.' }[reason];
-  lobby.show(why ?? (text || reason));
+  lobby.show();
 }
 
 $('out').addEventListener('click', () => { room?.leave(); });

@@ -1,6 +1,6 @@
+import { TEXTS } from './client/overlay.js';
 import { nameOf } from './dev.js';
 import { el } from './lobby.js';
-import { INTERRUPTIONS } from './status.js';
 
 const $ = (id) => document.getElementById(id);
 const KEPT = 60;
@@ -19,7 +19,7 @@ export class Panel {
     const say = (kind, text, tone) => { this.log(kind, text, tone); onEvent?.(kind, text, tone); };
     room.on('status', ({ status }) => {
       if (status === 'unstable') say('status', 'the connection is silent: trying another', 'bad');
-      if (status === 'paused') say('status', 'the pool waits for other players', '');
+      if (status === 'paused') say('status', 'the pool is paused until its players are back', '');
     });
     room.on('dropped', ({ why }) => say('dropped', `connection lost: ${why}`, 'bad'));
     room.on('resumed', ({ ms, gateway }) => say('resumed', `reconnected after ${ms} ms via ${nameOf(gateway)}`, 'good'));
@@ -53,7 +53,7 @@ export class Panel {
     const state = room.status === 'live' ? 'joined' : client.state === 'waiting' ? 'waiting' : 'dropped';
     const rtt = client.rtt === null ? '–' : `${client.rtt.toFixed(client.rtt < 10 ? 1 : 0)} ms`;
     $('dot').dataset.state = state;
-    $('session-line').textContent = state === 'joined' ? `Playing on ${nameOf(room.host)} · ping ${rtt}` : INTERRUPTIONS[room.status] ?? '';
+    $('session-line').textContent = state === 'joined' ? `Playing on ${nameOf(room.host)} · ping ${rtt}` : TEXTS[room.status] ?? '';
     if (!$('session').open) return;
     this.#facts([['sent', room.nextInput - 1], ['applied', room.applied], ['saved', room.storeRunning ? room.durable : `${room.durable} (paused)`]]);
   }

@@ -22,8 +22,8 @@ export function heldRoom(kind) {
 }
 
 /**
- * Remembers a room that the player has joined, for a reload. A seat that she has taken back still has her earlier name,
- * which is then replaced.
+ * Remembers a room that the player has joined, for a reload, until she leaves it. A seat that she has taken back still has her
+ * earlier name, which is then replaced.
  * @param {import('./client/limpet.js').Room<any>} room
  * @param {{name: string, hue?: number}} wanted @param {{name?: string, hue?: number}} [shown] her row in the room's state
  */
@@ -32,6 +32,6 @@ export function sitDown(room, wanted, shown) {
   sessionStorage.setItem(key, room.name);
   sessionStorage.setItem(NAME, savedName());
   history.replaceState(null, '', `#${room.name}`);
-  room.on('left', () => sessionStorage.removeItem(key));
+  room.on('left', ({ reason }) => { if (reason === 'left') sessionStorage.removeItem(key); });
   if (shown?.name !== wanted.name || shown.hue !== wanted.hue) room.send({ type: 'Rename', ...wanted });
 }

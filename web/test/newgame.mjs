@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { drawSlowly, launch } from './chromium.mjs';
 import { connect } from '../client/limpet.js';
 import { tradesInPlayground } from './playground.mjs';
-import { breakable, fitsAPhone, reconnects, tap } from './starter.mjs';
+import { breakable, fitsAPhone, joinsAgain, reconnects, tap } from './starter.mjs';
 import { consoleNamesPlayers, playgroundProposesJoins } from './world-tools.mjs';
 import { checkTypes, meet } from './world.mjs';
 
@@ -26,6 +26,7 @@ try {
   if (begun) await fitsAPhone(page);
   const world = await page.$('#travel');
   if (!world) {
+    if (begun) await joinsAgain(page, game);
     execFileSync('go', ['build', '-o', 'bot', './bots'], { stdio: 'inherit' });
     bot = spawn('./bot', ['-url', url.replace(/^http/, 'ws')], { stdio: 'inherit' });
   }

@@ -1,9 +1,10 @@
 // The demo and the playground on a phone with a slow connection, where people tap twice and reload.
 //   limpet dev --latency 200ms
-//   LIMPET_URL=http://127.0.0.1:8080/ node phone.mjs [names of tests]
+//   LIMPET_URL=http://127.0.0.1:8080/ LIMPET_CONSOLE=http://127.0.0.1:7412/console/ node phone.mjs [names of tests]
 import assert from 'node:assert/strict';
 import { drawSlowly, launch } from './chromium.mjs';
-import { doubleTap, openPhone, shoot, tapTwice } from './touch.mjs';
+import { breakable } from './starter.mjs';
+import { doubleTap, fits, openPhone, shoot, tapTwice } from './touch.mjs';
 import { visit } from './visit.mjs';
 
 const base = process.env.LIMPET_URL ?? 'http://127.0.0.1:8080/';
@@ -183,8 +184,84 @@ async function playground() {
   await shoot(page, 'playground');
 }
 
+async function operate(path, body) {
+  const init = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) };
+  const response = await fetch(new URL(`/v1/${path}`, process.env.LIMPET_CONSOLE ?? 'http://127.0.0.1:7412/'), init);
+  assert.ok(response.ok, await response.text());
+}
+
+const joinAgain = (page) => Promise.all([page.waitForEvent('load'), page.getByRole('button', { name: 'Join again' }).tap()]);
+const cut = (page, is) => page.evaluate((value) => { window.cut = value; if (value) for (const s of window.sockets) s.close(); }, is);
+
+/** Each sample shows a notice and the reason of an end, and then lets the player in again. */
+async function ends() {
+  const name = 'W'.repeat(16), link = `https://example.com/${'rules'.repeat(20)}`;
+  for (const [kind, playing] of Object.entries({ arena: '#scores .me', lantern: '#told:not(:empty)', chat: '#members li', board: '#seats li', cards: '#seats li' })) {
+    const id = `${unique()}-of-the-long-tide`, room = `${kind}/${id}`, page = await open(`${kind === 'arena' ? '?bots=off' : `${kind}.html`}#${id}`);
+    if (kind === 'arena') await play(page, name);
+    else if (kind !== 'lantern') await sit(page, name);
+    await page.locator(playing).first().waitFor();
+    await fits(page, kind);
+    await operate('notice', { room, text: 'This room closes soon.' });
+    await shows(page, '#limpet-overlay #notice', 'closes soon');
+    await operate('close', { room, reason: `see ${link}` });
+    await shows(page, '#end', link);
+    await fits(page, `${kind}-ended`);
+    await joinAgain(page);
+    await page.locator(playing).first().waitFor();
+    await page.context().close();
+  }
+}
+
+async function lobby() {
+  const ann = await open('?bots=off');
+  await ann.evaluate(async () => {
+    const { connect } = await import('./client/limpet.js');
+    await connect().join('arena', '', { data: { name: 'W'.repeat(16), hue: 18 } });
+  });
+  await ann.locator('#pools button').first().waitFor();
+  await fits(ann, 'lobby');
+  await ann.press('#party', 'ArrowDown');
+  assert.equal(await ann.inputValue('#party'), '2');
+}
+
+async function chatKeepsALine() {
+  const id = unique(), page = await open('icon.svg');
+  await page.addInitScript(breakable);
+  await visit(page, at(`chat.html#${id}`));
+  await sit(page, 'Ann');
+  await cut(page, true);
+  await shows(page, '#status', 'Reconnecting');
+  await page.fill('#text', 'still there?');
+  await page.press('#text', 'Enter');
+  await operate('close', { room: `chat/${id}` });
+  await cut(page, false);
+  await joinAgain(page);
+  assert.equal(await page.inputValue('#text'), 'still there?');
+}
+
+async function anUpdateWaitsForInputs() {
+  const id = unique(), page = await open('icon.svg');
+  await page.addInitScript(breakable);
+  await visit(page, at('chat.html'));
+  await page.evaluate(async (name) => {
+    const [{ connect }, { showOverlay }] = await Promise.all([import('./client/limpet.js'), import('./client/overlay.js')]);
+    window.client = connect();
+    window.room = await showOverlay(window.client).watch(window.client.join('chat', name));
+    addEventListener('beforeunload', () => sessionStorage.setItem('kept', window.room.kept));
+  }, id);
+  await cut(page, true);
+  await page.evaluate(() => {
+    window.room.send({ type: 'Say', text: 'unsaved' });
+    window.client.emit('update', { version: 'v2', reload: true });
+  });
+  await shows(page, '#update', 'new version');
+  await Promise.all([page.waitForEvent('load'), cut(page, false)]);
+  assert.equal(await page.evaluate(() => sessionStorage.getItem('kept')), '0');
+}
+
 let failed = false;
-const tests = [chat, boards, cards, namesFollowThePlayer, playground, breaks], chosen = process.argv.slice(2);
+const tests = [chat, boards, cards, namesFollowThePlayer, playground, ends, lobby, chatKeepsALine, anUpdateWaitsForInputs, breaks], chosen = process.argv.slice(2);
 for (const test of tests.filter(({ name }) => chosen.length === 0 || chosen.includes(name))) {
   try {
     await test();

@@ -10,6 +10,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { drawSlowly, launch } from './chromium.mjs';
 import { listen } from './providers.mjs';
+import { fits } from './touch.mjs';
 
 /** @typedef {import('playwright-core').Page} Page */
 
@@ -86,13 +87,37 @@ async function doubleTapsActOnce(ann, bob) {
 
   await doubleTap(bob, 'Decline');
   await shows(ann, 'it was declined');
-  assert.doesNotMatch(await bob.innerText('#notice'), /Sorry/);
+  assert.doesNotMatch(await bob.innerText('#said'), /Sorry/);
 
   await doubleTap(ann, 'To the reef');
   await shows(ann, 'To the harbor');
   const seat = await seatOf(ann);
   await ann.reload();
   assert.deepEqual(await seatOf(ann), seat, 'after a transfer');
+}
+
+/** The page has joined the reef by its name, and is then transferred. */
+async function aReloadStaysInTheQueue(ann) {
+  const [, , member] = await seatOf(ann);
+  await button(ann, 'Ranked duel').tap();
+  await ann.waitForFunction(() => globalThis.zone.kind !== 'reef' && !globalThis.profile.shared.card.place.startsWith('reef'));
+  await ann.reload();
+  const [, room, again] = await seatOf(ann);
+  assert.match(room, /^(ranked|duel)\//);
+  assert.equal(again, member);
+}
+
+async function operatorsAreHeard(bob) {
+  await bob.evaluate(() => globalThis.profile.request({ type: 'SetName', name: 'W'.repeat(20) }));
+  const [, room] = await seatOf(bob);
+  await operate('notice', '--room', room, 'The harbor closes soon.');
+  await shows(bob, 'The harbor closes soon.');
+  await fits(bob, 'world');
+  await operate('close', room, '--reason', 'For repairs.');
+  await shows(bob, 'For repairs.');
+  await fits(bob, 'world-ended');
+  await Promise.all([bob.waitForEvent('load'), button(bob, 'Join again').tap()]);
+  assert.match((await seatOf(bob))[1], /^harbor\//);
 }
 
 /** Joins the profile without any option. @param {Page | import('playwright-core').Frame} frame */
@@ -185,14 +210,13 @@ async function bansAndMoves() {
   await shows(tablet, 'banned');
   await shoot(tablet, 'move-refused');
   await tablet.reload();
-  await shows(tablet, 'Signed in with Pretend (bea)');
+  await shows(tablet, /this device has Bea \(rating/);
+  await fits(tablet, 'world-other-player');
   await operate('unban', guest);
 
-  await operate('ban', owner, '--for', '1h');
-  await tablet.reload();
-  await shows(tablet, 'banned');
-  await button(tablet, 'Go back to it').waitFor();
-  await shoot(tablet, 'banned');
+  await operate('ban', owner, '--for', '1h', '--reason', `see https://example.com/${'rules'.repeat(20)}`);
+  await tablet.locator('#limpet-overlay #ways').waitFor();
+  await fits(tablet, 'world-banned');
   await button(tablet, 'Go back to it').tap();
   await becomes(tablet, guest);
   await operate('unban', owner);
@@ -202,7 +226,13 @@ async function bansAndMoves() {
   await tablet.getByText('Missing your progress?').waitFor({ state: 'hidden' });
   await tablet.reload();
   await shows(tablet, 'Signed in with Pretend (bea)');
+  await tablet.getByText('Another player').tap();
   assert.equal(await tablet.getByText('Missing your progress?').isVisible(), false);
+
+  await operate('ban', guest, '--for', '1h');
+  await button(tablet, 'Go back to it').tap();
+  await tablet.locator('#limpet-overlay').getByText('Sign in with Pretend').waitFor();
+  assert.equal(await tablet.innerText('#name'), '…', "the page shows a player under another's ban");
 }
 
 try {
@@ -211,6 +241,8 @@ try {
   const ann = await open(), bob = await open();
   await reloadsKeepTheSeat(ann, bob);
   await doubleTapsActOnce(ann, bob);
+  await aReloadStaysInTheQueue(ann);
+  await operatorsAreHeard(bob);
   await Promise.all([ann.context().close(), bob.context().close()]);
   await aFrameKeepsItsGuest();
   await framesDoNotShareASeat();

@@ -1,5 +1,6 @@
 // Checks of what the pages of all templates have in common.
 import assert from 'node:assert/strict';
+import { fits } from './touch.mjs';
 
 /** An init script: while window.cut is set, the game's connections fail. */
 export function breakable() {
@@ -33,6 +34,19 @@ export async function fitsAPhone(page) {
   assert.ok(stage.width > 340 && stage.y + stage.height < 760, `the stage is at ${JSON.stringify(stage)}`);
   assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 390);
   await page.setViewportSize(before);
+}
+
+/** An operator closes the page's room. @param {import('playwright-core').Page} page @param {string} name of the game */
+export async function joinsAgain(page, name) {
+  await fits(page, name);
+  const { nodes } = await (await fetch(new URL('dev/status', page.url()))).json();
+  const room = await page.evaluate(() => Object.values(sessionStorage).map((text) => JSON.parse(text).room).find(Boolean));
+  const order = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ room, reason: 'For repairs.' }) };
+  assert.ok((await fetch(`${nodes.find((n) => n.role === 'gateway').ops}/v1/close`, order)).ok);
+  await page.getByText('For repairs.').waitFor();
+  await fits(page, `${name}-ended`);
+  await Promise.all([page.waitForEvent('load'), page.getByRole('button', { name: 'Join again' }).click()]);
+  await page.waitForSelector('#players .me');
 }
 
 /** Taps or clicks a point of the field. @param {import('playwright-core').Page} page @param {'touchscreen' | 'mouse'} by */

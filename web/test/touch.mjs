@@ -1,4 +1,5 @@
 // A small phone, and what fingers do on it.
+import assert from 'node:assert/strict';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { visit } from './visit.mjs';
@@ -29,4 +30,18 @@ export async function shoot(page, name) {
   if (!folder) return;
   mkdirSync(folder, { recursive: true });
   await page.screenshot({ path: join(folder, `phone-${name}.png`) });
+}
+
+/** Checks that no text is cut off or sticks out at the widths of small phones, and takes screenshots. */
+export async function fits(page, name) {
+  const before = page.viewportSize();
+  for (const width of [320, 390]) {
+    await page.setViewportSize({ width, height: 700 });
+    await shoot(page, `${name}-${width}`);
+    const cut = await page.locator('p, li, button, h1, #room-name, #pools').evaluateAll((all, most) => all
+      .filter((e) => e.checkVisibility() && (e.getBoundingClientRect().right > most || e.scrollWidth > e.clientWidth + 1))
+      .map((e) => e.id || e.textContent), width);
+    assert.deepEqual(cut, [], `${name} at ${width} px`);
+  }
+  await page.setViewportSize(before);
 }

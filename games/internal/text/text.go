@@ -18,6 +18,14 @@ func Line(s string) string {
 	return strings.Join(strings.Fields(s), " ")
 }
 
+// User returns the [Name] of a user, or "" for a guest, whose ID is no name.
+func User(user string, limit int) string {
+	if strings.HasPrefix(user, "guest~") {
+		return ""
+	}
+	return Name(user, limit)
+}
+
 // Name returns the [Line] of s, cut to limit characters, or "" if that shows nothing.
 func Name(s string, limit int) string {
 	letters := []rune(Line(s))

@@ -1,6 +1,7 @@
 import Phaser from 'phaser';
 import { connect } from './client/limpet.js';
-import { $, showConnection, showPlayers } from './hud.js';
+import { showOverlay } from './client/overlay.js';
+import { $, showPlayers } from './hud.js';
 import { constants, types } from './limpet-kinds.js';
 import { look } from './players.js';
 
@@ -9,7 +10,8 @@ const zoom = Math.ceil($('stage').clientWidth * devicePixelRatio / size); // sha
 const { Clamp } = Phaser.Math;
 
 const client = connect({ types });
-const room = await showConnection(client, client.join('mygame', 'one'));
+const overlay = showOverlay(client); // tells the player of interruptions, notices and a lost seat
+const room = await overlay.watch(client.join('mygame', 'one'));
 const { players } = room.shared; // State from game/game.go, updated in place
 
 // Called now and after each change.

@@ -5,21 +5,3 @@ export function look(seat: number) {
   const all = Object.entries(colors), [name, color] = all[seat % all.length];
   return { name: seat < all.length ? name : `${name} ${Math.floor(seat / all.length) + 1}`, color };
 }
-
-/** What to tell a player while a room has one of these statuses. */
-export const interruptions: Record<string, string | undefined> = {
-  unstable: 'Weak connection…',
-  reconnecting: 'Reconnecting…',
-  paused: 'Waiting for other players…',
-};
-
-/** Explains a failed attempt to connect. The text is the server's reason, if it gave one. */
-export const retrying = (text: string) => (text ? `Cannot connect: ${text}. Retrying…` : 'Cannot reach the server. Retrying…');
-
-/** Explains to a player why a join was refused, or why the membership has ended. */
-export function explain({ reason, text }: { reason: string; text: string }) {
-  if (reason === 'replaced') return 'You are playing in another window.';
-  if (reason === 'grace_over') return 'You were away for too long.';
-  if (reason === 'outdated') return 'This version of the game is too old. Waiting for the new one…';
-  return `You cannot play: ${text || reason.replaceAll('_', ' ')}`;
-}

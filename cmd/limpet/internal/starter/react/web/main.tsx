@@ -1,15 +1,21 @@
-import { StrictMode, useEffect, useState, type CSSProperties } from 'react';
+import { StrictMode, useEffect, type CSSProperties } from 'react';
 import { createRoot } from 'react-dom/client';
 import { connect, type Room } from './client/limpet.js';
-import { LimpetProvider, useRoom, useRoomEvent, useShared } from './client/react.js';
+import { showOverlay } from './client/overlay.js';
+import { LimpetProvider, useRoom, useShared } from './client/react.js';
 import { types } from './limpet-kinds.js';
-import { explain, interruptions, look, retrying } from './players.js';
+import { look } from './players.js';
+
+const client = connect({ types });
+const overlay = showOverlay(client); // tells the player of interruptions, notices and a lost seat
 
 function Game() {
   // Without a room name, matchmaking finds a free seat or creates a room. Unmounting the component leaves the room.
-  const { status, room, error, rejoin, full, refusal } = useRoom('mygame');
-  const connecting = refusal ? retrying(refusal) : 'Connecting…';
-  const joining = full ? 'The server is full. You will get in when a place is free…' : connecting;
+  const { room, error } = useRoom('mygame');
+  useEffect(() => {
+    if (error) overlay.end(error);
+    else if (room) overlay.watch(room);
+  }, [room, error]);
   return (
     <>
       <header>
@@ -19,14 +25,9 @@ function Game() {
       </header>
       <main>
         <div id="board">{room && Array.from({ length: 9 }, (_, cell) => <Cell key={cell} room={room} cell={cell} />)}</div>
-        <div id="status" role="status" className={error ? '' : 'busy'} hidden={status === 'live'}>
-          <p>{error ? explain(error) : status ? interruptions[status] : joining}</p>
-          {error && <button onClick={rejoin}>Play again</button>}
-        </div>
       </main>
       <ol id="players" aria-label="Players">{room && <Players room={room} />}</ol>
       <footer>Tap a square, or use Tab and Enter. Open a second window to add a player.</footer>
-      {room && <Notice room={room} />}
     </>
   );
 }
@@ -63,24 +64,6 @@ function Players({ room }: Props) {
   });
 }
 
-// Shows a notice from operators, such as "Restarting in five minutes".
-function Notice({ room }: Props) {
-  const [notice, setNotice] = useState({ text: '' });
-  useRoomEvent(room, 'notice', setNotice);
-  useRoomEvent(room, 'mismatch', () => setNotice({ text: 'The game is being updated…' }));
-  useEffect(() => {
-    const timer = notice.text ? setTimeout(() => setNotice({ text: '' }), 15_000) : undefined;
-    return () => clearTimeout(timer);
-  }, [notice]);
-  return <p id="notice" role="status">{notice.text}</p>;
-}
-
-function start() {
-  const client = connect({ types });
-  client.on('update', ({ reload }) => { if (reload) location.reload(); }); // after a deploy; the player keeps the seat
-  return client;
-}
-
 createRoot(document.getElementById('page')!).render(
-  <StrictMode><LimpetProvider connect={start}><Game /></LimpetProvider></StrictMode>,
+  <StrictMode><LimpetProvider connect={() => client}><Game /></LimpetProvider></StrictMode>,
 );

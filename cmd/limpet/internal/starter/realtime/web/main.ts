@@ -1,12 +1,14 @@
 import { connect } from './client/limpet.js';
-import { $, showConnection, showPlayers } from './hud.js';
+import { showOverlay } from './client/overlay.js';
+import { $, showPlayers } from './hud.js';
 import { constants, types } from './limpet-kinds.js';
 import { look } from './players.js';
 
 const { size, radius } = constants['mygame']; // from game/game.go
 
 const client = connect({ types });
-const room = await showConnection(client, client.join('mygame', 'one'));
+const overlay = showOverlay(client); // tells the player of interruptions, notices and a lost seat
+const room = await overlay.watch(client.join('mygame', 'one'));
 
 // Called with the shared state (State in game/game.go) now and after each change.
 room.follow(({ players, winner }) => {

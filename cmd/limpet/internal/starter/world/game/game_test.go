@@ -183,6 +183,24 @@ func TestNamesAreUnique(t *testing.T) {
 	bob.ask(t, SetName{"seadog"})
 }
 
+func TestAnEditedNameIsClaimed(t *testing.T) {
+	w := roomtest.NewWorld(t, Kinds()...)
+	ann, bob := logIn(w, "ann"), logIn(w, "bob")
+	ann.ask(t, SetName{"Rude"})
+	room := w.Room(profileOf("ann"))
+	room.Handler().(*profile).state.Card.Name = "Polite" // as limpet data set does
+	room.Restart()
+	w.Advance(time.Second)
+	var f Field
+	if bob.place.Sees(&f); f.Walkers[ann.place.ID()].Card.Name != "Polite" {
+		t.Errorf("bob sees %q", f.Walkers[ann.place.ID()].Card.Name)
+	}
+	if _, err := bob.profile.Request(SetName{"Polite"}); err == nil {
+		t.Error("bob has got ann's new name")
+	}
+	bob.ask(t, SetName{"Rude"})
+}
+
 func TestDeletingAUserFreesItsNames(t *testing.T) {
 	w := roomtest.NewWorld(t, Kinds()...)
 	ann := w.Join("profile", "ann", nil)

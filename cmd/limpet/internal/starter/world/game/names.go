@@ -46,7 +46,7 @@ type (
 	// Claim is the message with which a profile takes a name.
 	Claim struct {
 		Name    string
-		Request rooms.ResponseID // "" for a name that the game has made up
+		Request rooms.ResponseID // "" for a name that the game has made up, or an operator has set
 	}
 	// Release is the message with which it gives one up.
 	Release struct{}
@@ -84,15 +84,31 @@ func (n *nameRoom) release(r rooms.Room, from string, _ Release) (any, error) {
 	return nil, nil
 }
 
+func isValid(name string) bool {
+	return len(name) >= minName && len(name) <= maxName && validName.MatchString(name)
+}
+
 func (p *profile) setName(r rooms.Room, _ rooms.Member, in SetName) (any, error) {
 	name := strings.Join(strings.Fields(in.Name), " ")
 	switch {
-	case len(name) < minName || len(name) > maxName || !validName.MatchString(name):
+	case !isValid(name):
 		return nil, rooms.Refuse(fmt.Sprintf("a name has %d to %d characters: A to Z, digits and spaces", minName, maxName))
 	case p.state.Claiming != "":
 		return nil, rooms.Refuse("your name is being changed")
 	}
 	return nil, p.claim(r, Claim{name, rooms.Defer(r)})
+}
+
+// Start runs after an operator's edit, too. A name that was set that way is claimed like any other, so that all learn of it.
+func (p *profile) Start(r rooms.Room, _ rooms.Start) {
+	s := &p.state
+	if s.Claimed == "" || s.Claimed == s.Card.Name || s.Claiming != "" {
+		return
+	}
+	if !isValid(s.Card.Name) || p.claim(r, Claim{Name: s.Card.Name}) != nil {
+		r.Log().Warn("the edited name cannot be claimed", "name", s.Card.Name)
+		s.Card.Name = s.Claimed
+	}
 }
 
 func (p *profile) claim(r rooms.Room, c Claim) error {
@@ -103,17 +119,17 @@ func (p *profile) claim(r rooms.Room, c Claim) error {
 	return err
 }
 
-// claimed takes the new name and releases the old one. If a made-up name is taken, it tries one with a number.
+// claimed takes the new name and releases the old one. If a made-up or edited name is taken, it tries one with a number.
 func (p *profile) claimed(r rooms.Room, room string, c Claim, _ any, err error) {
 	s := &p.state
 	if c.Name != s.Claiming { // the user has been deleted
 		return
 	}
 	if s.Claiming = ""; err == nil {
-		if old := roomOfName(s.Card.Name); old != room {
-			send(r, old, Release{})
+		if s.Claimed != "" && roomOfName(s.Claimed) != room {
+			send(r, roomOfName(s.Claimed), Release{})
 		}
-		s.Card.Name = c.Name
+		s.Card.Name, s.Claimed = c.Name, c.Name
 		send(r, ranks.Shard(s.Card.User), leaderboard.Rename{User: s.Card.User, Name: c.Name})
 		p.showName(r)
 	}
@@ -149,7 +165,7 @@ func (*profile) renamed(rooms.Room, string, Renamed, any, error)  {}
 
 // deleted frees the user's name, and the one that it may be about to get, before the profile is erased.
 func (p *profile) deleted(r rooms.Room, _ rooms.UserDeleted) (any, error) {
-	for _, name := range []string{p.state.Card.Name, p.state.Claiming} {
+	for _, name := range []string{p.state.Claimed, p.state.Claiming} {
 		if name == "" {
 			continue
 		}

@@ -56,6 +56,7 @@ type Profile struct {
 	Entered time.Time      `share:"-"`
 
 	Claiming string `share:"-"` // the name that the user has asked for; see names.go
+	Claimed  string `share:"-"` // the name that she owns
 }
 
 // Card is the public part of a profile. The cbor tags are the stored names, by which an operator finds a player:

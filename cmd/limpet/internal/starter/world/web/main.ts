@@ -1,28 +1,32 @@
-import { confirmSwitch, showAccount } from './account.js';
-import { connect, type AnyRoom, type LimpetError } from './client/limpet.js';
+import { showAccount } from './account.js';
+import type { AnyRoom, LimpetError } from './client/limpet.js';
+import { client, overlay } from './connection.js';
 import { showField } from './field.js';
-import { $, flash, once, showConnection, showStatus } from './hud.js';
-import { constants, types } from './limpet-kinds.js';
-import { explain } from './players.js';
+import { $, once } from './hud.js';
+import { constants } from './limpet-kinds.js';
 import { showProfile } from './profile.js';
 import { offerNames, showRanks } from './ranks.js';
 
-// With ?new, this tab is a guest of its own.
-const client = connect({ guest: location.search === '?new' ? sessionStorage : true, confirmSwitch, types });
-client.on('user', () => location.reload()); // after a sign-out, perhaps in another tab
-void showAccount(client); // also for a banned player, who may share the device with another
-
 // The player is in two rooms: its own profile, and a place.
-const profile = await showConnection(client, client.join('profile'));
+const joining = overlay.watch(client.join('profile'));
+void showAccount(joining);
+const profile = await joining;
 const meet = showProfile(profile);
 offerNames(profile);
-profile.on('left', () => { // another window has taken over, unless the whole client has stopped
-  if (client.state !== 'closed') void place?.leave().finally(() => client.close());
+profile.on('left', ({ reason }) => { // a player has one window, and another has taken over
+  if (reason === 'kicked') void place?.leave();
 });
 
 // Spectators cannot send, but far more of them fit in a room. The profile asks for the player's own rank.
 client.join('ranks', 'main', { mode: 'spectate' })
   .then((board) => showRanks(profile, board), () => { $('rank').textContent = 'Not available'; });
+
+// A tab has one place, so it stores it under one key. A reload then finds the seat, wherever transfers have led.
+const persist = {
+  getItem: () => sessionStorage.getItem('place'),
+  setItem: (_: string, seat: string) => sessionStorage.setItem('place', seat),
+  removeItem: () => sessionStorage.removeItem('place'),
+};
 
 let place: AnyRoom | undefined; // comparing its kind narrows its type
 showField(() => place, meet);
@@ -33,16 +37,13 @@ async function enter(id = '') {
   if (profile.state === 'left') return;
   const [kind, name] = id.split('/');
   try {
-    const joined = await (id ? client.join(kind, name, { mode: 'join' }) : client.join<string>('harbor'));
-    const room = place = joined as AnyRoom;
-    showStatus(joined);
+    const joined = await (id ? client.join(kind, name, { mode: 'join', persist }) : client.join<string>('harbor', '', { persist }));
+    const room = place = overlay.watch(joined) as AnyRoom;
     room.follow(() => show(room));
-    room.on('message', ({ json }) => flash(`You cannot go there: ${json.reason}`, 4));
-    // After a kick, wait to see whether another window has taken over the profile, too.
-    room.on('left', ({ reason }) => setTimeout(() => enter(), reason === 'kicked' ? 2000 : 0));
+    room.on('message', ({ json }) => overlay.say(`You cannot go there: ${json.reason}`));
   } catch (err) {
-    if (!id) flash(explain(err as LimpetError), 3);
-    setTimeout(() => enter(), id ? 0 : 3000);
+    if (id) await enter();
+    else overlay.end(err as LimpetError);
   }
 }
 
@@ -82,4 +83,4 @@ const act = (type: 'Travel' | 'Play') => once(() => {
 });
 $('travel').onclick = act('Travel');
 $('play').onclick = act('Play');
-$('cancel').onclick = () => place?.leave();
+$('cancel').onclick = once(() => place?.leave().then(() => enter()));

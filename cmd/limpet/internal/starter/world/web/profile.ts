@@ -1,7 +1,8 @@
 // The panels that show the player's profile: items, offers, other players and messages.
 import type { LimpetError, Room } from './client/limpet.js';
+import { overlay } from './connection.js';
 import { colorOf } from './field.js';
-import { $, flash, once } from './hud.js';
+import { $, once } from './hud.js';
 import { constants, type Card, type Items } from './limpet-kinds.js';
 
 /** Creates an element. Strings become text, so that players cannot inject HTML. */
@@ -11,7 +12,7 @@ export function element(tag: string, properties: object, ...children: (Node | st
   return e;
 }
 
-const refused = (err: LimpetError) => flash(`Sorry, ${err.text}.`, 4);
+const refused = (err: LimpetError) => overlay.say(`Sorry, ${err.text}.`);
 const count = (n: number, item: string) => (n ? [`${n} ${item}${n > 1 ? 's' : ''}`] : []);
 const list = ({ shells, pearls }: Items) => [...count(shells, 'shell'), ...count(pearls, 'pearl')].join(' and ') || 'nothing';
 const summary = (cards: Card[]) => cards.map(({ user, name }) => `${user} ${name}`).join();
