@@ -11,6 +11,8 @@
 #   setup.sh wine     for make test-wine: Wine, and a linker for Windows
 #   setup.sh csharp   for make test-csharp: the .NET 8 SDK and Mono, with micromamba
 #   setup.sh godot    for make test-godot: Godot 4 and its export template, from Debian testing
+#   setup.sh firefox-webkit
+#                     for make test-firefox-webkit: Firefox ESR, WebKitGTK with its driver, and a virtual screen
 #
 # A program on the PATH is used as it is. A missing one is unpacked into ~/.cache/limpet-tests, from
 # the system's apt sources or with micromamba. That needs no privileges and enables no service. Only
@@ -26,7 +28,7 @@ die() {
 has() { command -v "$1" >/dev/null; }
 
 level=${1:-all}
-[[ $level =~ ^(quick|browser|all|s3|valkey|wine|csharp|godot)$ ]] || die "usage: setup.sh [quick|browser|s3|valkey|wine|csharp|godot]"
+[[ $level =~ ^(quick|browser|all|s3|valkey|wine|csharp|godot|firefox-webkit)$ ]] || die "usage: setup.sh [quick|browser|s3|valkey|wine|csharp|godot|firefox-webkit]"
 for program in go node npm; do
   has "$program" || die "$program is missing: install it first"
 done
@@ -181,6 +183,11 @@ case $level in
     has mono || { from_conda mono mono && from_conda cert-sync mono; } || missing+=("Mono (mono-complete)")
     ;;
   godot) { has godot && has godot-template-release; } || unpack_godot || missing+=("Godot 4.4 or later, and its Linux release template as godot-template-release") ;;
+  firefox-webkit)
+    system firefox-esr firefox-esr
+    system WebKitWebDriver webkit2gtk-driver
+    system xvfb-run xvfb xauth
+    ;;
   all)
     redis
     browser
