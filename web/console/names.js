@@ -63,15 +63,21 @@ export async function described(user) {
   return name && name !== user ? `${quoted(name)} (${quoted(user)})` : quoted(user);
 }
 
+/** Returns the user whose own room this may be. @param {string} room */
+const userOf = (room) => room.slice(room.indexOf('/') + 1);
+
 /** Returns the name of the user whose own room this is, as far as it is known, or ''. @param {string} room */
 export function ownerOf(room) {
-  const user = room.slice(room.indexOf('/') + 1), name = nameOf(user);
+  const user = userOf(room), name = nameOf(user);
   return name !== user && known.get(user)?.rooms.includes(room) ? name : '';
 }
 
-/** Names a room in a sentence, with its owner if it has one. @param {string} room */
+/** Names a room in a sentence, with its owner if it has one. It looks her up anew, because a change may have renamed her. @param {string} room */
 export async function describedRoom(room) {
-  if (!ownerOf(room)) await lookups;
+  const entry = known.get(userOf(room));
+  if (entry) entry.until = 0;
+  ownerOf(room);
+  await lookups;
   const name = ownerOf(room);
   return name ? `${visible(name)} (${room})` : room;
 }

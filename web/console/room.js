@@ -17,7 +17,7 @@ import { bytes, clock, count, message, ms, percent, quoted, some, time, traffic,
  *   age: number, saves: number, unsaved: number, inputs: number, ticks: number, skipped: number, lateness_ms: number, numbers?: Record<string, number>, roll: Member[],
  *   build?: string, waiting?: number, alarm?: string, outbox?: number, deferred?: number, backlogs?: Backlog[], failed_calls?: FailedCall[], cost?: import('./rooms.js').Cost}} Live
  * @typedef {{room: string, pending: number, deferred: number, stalled: number, why: string}} Backlog
- * @typedef {{id: number, method: string, name: string, since: string, failures: number, retry: string}} FailedCall
+ * @typedef {{id: number, method: string, name: string, since: string, failures: number, retry: string, outcome?: string}} FailedCall
  * @typedef {{host: string, epoch: number, began: string, how: string, age?: number, ended?: string, why?: string}} Activation
  * @typedef {{room: Live | null, broken?: import('./rooms.js').Broken, tenures: Activation[], hosts: {asked: number, answered: number}}} Answer
  */

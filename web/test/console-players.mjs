@@ -76,6 +76,7 @@ export async function caresForPlayers(browser, at, demo) {
   await play(demo);
 
   await page.click('nav a:text("History")');
+  await page.locator('#history-note', { hasText: 'responded' }).waitFor(); // by then it has filled in the form
   await page.selectOption('#history-form select', 'true');
   await page.click('#history-form button');
   await page.locator('#events li', { hasText: `${NAME} joined` }).first().waitFor();

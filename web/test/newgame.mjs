@@ -121,7 +121,9 @@ async function inPlayground() {
   const page = await (await browser.newContext()).newPage();
   page.on('pageerror', (err) => errors.push(err.stack ?? String(err)));
   await page.goto(new URL('playground/', url).href);
-  await page.getByText(/^one · /).click();
+  await page.locator('#kind option').first().waitFor({ state: 'attached' });
+  await page.fill('#room', 'one');
+  await page.locator('#join button').first().click();
   await page.getByLabel('x', { exact: true }).fill('40');
   await page.getByLabel('y', { exact: true }).fill('300');
   await page.getByText('Send', { exact: true }).click();

@@ -8,7 +8,7 @@ const shows = (page, selector, hasText) => page.locator(selector, { hasText }).f
 
 /** A moderator finds a player by her login, and then sees her name in every step of a ban. */
 export async function consoleNamesPlayers(browser, url, errors) {
-  const player = await openPhone(browser, url, errors), login = `ann${Date.now()}`;
+  const own = [], player = await openPhone(browser, url, own), login = `ann${Date.now()}`;
   await player.getByRole('button', { name: 'Sign in with Pretend' }).tap();
   await player.getByLabel('Name', { exact: true }).fill(login);
   await player.getByRole('button', { name: 'Sign in', exact: true }).tap();
@@ -56,6 +56,7 @@ export async function consoleNamesPlayers(browser, url, errors) {
   await page.tap('#ask-ok');
   await shows(page, '#toast', 'no longer banned');
   await Promise.all([page, player].map((p) => p.context().close()));
+  errors.push(...own.filter((err) => !err.startsWith('LimpetError: banned'))); // the refused join stops her page's script
 }
 
 /** Each kind can be joined as the form proposes, or is marked. */
