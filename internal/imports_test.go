@@ -67,7 +67,7 @@ var only = map[string][]string{
 		"rooms/internal/failed", "rooms/internal/compat", "wire", "internal/peer", "internal/state/document", "internal/state/gotype", "internal/state/mirror", "internal/state/statesync", "internal/sys/recent",
 		"rooms/internal/maker", "rooms/internal/mistake", "internal/sys/prefetch", "internal/userroom", "internal/reason", otherModules,
 	},
-	"rooms/internal/maker":    {"rooms", "rooms/internal/route", "wire"},
+	"rooms/internal/maker":    {"rooms", "rooms/internal/mail", "rooms/internal/route", "wire"},
 	"rooms/internal/gamedata": {},
 	"rooms/internal/deadline": {},
 	"rooms/internal/reminder": {},
@@ -123,7 +123,7 @@ var only = map[string][]string{
 	"rooms/internal/drain": {
 		"rooms/internal/migration", "directory", "wire", "internal/ops/api", "internal/cluster/history", "internal/sys/...", otherModules,
 	},
-	"rooms/matchmaking": {"rooms", "internal/matching"},
+	"rooms/matchmaking": {"rooms", "rooms/internal/route", "internal/matching"},
 	"rooms/leaderboard": {"rooms", "rooms/internal/route"},
 	"internal/matching": {},
 	"rooms/roomtest": {

@@ -185,7 +185,7 @@ func (rt *Room) startWith(settings []byte) error {
 	rt.stall.running = rt.w.inHandler
 	cfg := actor.Config{
 		Kind: new(rt.kind), Room: rt.id(), Host: "test", Seed: rt.seed(), Request: rt.request, Creator: rt.creator,
-		Access: rt.made.Access(), ByMessage: rt.made.By == maker.Message,
+		Access: rt.made.Access(), ByMessage: rt.made.ByMessage(),
 		Incarnation: rt.incarnation, Epoch: rt.epoch, Labels: rt.labels, Calls: &rt.stall, Poisoned: rt.poisoned,
 		Saved: rt.saved, Age: rt.w.now.Sub(rt.savedAt), Settings: settings,
 		PerUser: func(kind string) bool { return rt.w.kinds[kind].PerUser },

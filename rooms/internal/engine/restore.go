@@ -128,7 +128,7 @@ func (h *Host) prepare(k rooms.Kind, c snapshot.Claim, from startState, now time
 	kind := h.kinds[k.Name]
 	p.actor, err = actor.Prepare(actor.Config{
 		Kind: kind, Room: c.Room, Incarnation: c.Incarnation, Epoch: c.Epoch, Labels: from.made.Labels,
-		Settings: from.made.Settings, Request: from.made.ID, Access: from.request.Access(), ByMessage: from.request.By == maker.Message,
+		Settings: from.made.Settings, Request: from.made.ID, Access: from.request.Access(), ByMessage: from.request.ByMessage(),
 		Creator: actor.Creator{Member: from.made.Creator.Member, Player: from.made.Creator.Player},
 		Host:    string(h.cfg.Node), Log: slog.New(zerolog.NewSlogHandler(h.log.Hook(tag{room: c.Room}))), Seed: seed(),
 		Saved: from.body, Age: from.age, Time: later(h.clock.At(now),

@@ -34,6 +34,9 @@ type Request struct {
 	HasState bool // an earlier room's state will take the place of settings
 }
 
+// ByMessage reports whether another room's message asks for the room.
+func (q Request) ByMessage() bool { return q.By == Message }
+
 func (q Request) hasSettings() bool { return len(q.Settings) > 0 && string(q.Settings) != "null" }
 
 // Access says whom a new room is for.

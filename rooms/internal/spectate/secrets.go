@@ -1,10 +1,9 @@
 package spectate
 
 import (
+	"hash/fnv"
 	"maps"
 	"slices"
-
-	"github.com/cespare/xxhash/v2"
 
 	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/rooms/internal/stream"
@@ -23,7 +22,9 @@ func viewerOf(user string) viewer {
 	if user == "" {
 		return 0
 	}
-	return viewer(xxhash.Sum64String(user) | 1)
+	h := fnv.New64a()
+	_, _ = h.Write([]byte(user)) // never fails
+	return viewer(h.Sum64() | 1)
 }
 
 // logMessage adds a reliable message to the log, in which a viewer stands for an excluded member.
