@@ -26,6 +26,7 @@ help:
 	@echo "make test-all       all suites of test/suites.txt"
 	@echo "make lint           gofmt, golangci-lint, actionlint, ESLint and the TypeScript compiler"
 	@echo "make govulncheck    check the dependencies for known vulnerabilities; needs the Internet"
+	@echo "make test-arm       the arm64 build under QEMU: the code that depends on the processor, and a game"
 	@echo "make test-wine      the Windows build under Wine: play a game, reload it and kill a host"
 	@echo "make test-pages     pages from npm's starters and engines, under limpet dev and after limpet build"
 	@echo "make test-csharp    the C# client on .NET and Mono; make test-godot: the Godot addon"

@@ -8,6 +8,7 @@
 #                     and systemd, and two Python WebSocket clients
 #   setup.sh s3       for make test-e2e: rclone, as an S3 server
 #   setup.sh valkey   for make test-valkey: Valkey
+#   setup.sh arm      for make test-arm: QEMU
 #   setup.sh wine     for make test-wine: Wine, and a linker for Windows
 #   setup.sh csharp   for make test-csharp: the .NET 8 SDK and Mono, with micromamba
 #   setup.sh godot    for make test-godot: Godot 4 and its export template, from Debian testing
@@ -28,7 +29,7 @@ die() {
 has() { command -v "$1" >/dev/null; }
 
 level=${1:-all}
-[[ $level =~ ^(quick|browser|all|s3|valkey|wine|csharp|godot|firefox-webkit)$ ]] || die "usage: setup.sh [quick|browser|s3|valkey|wine|csharp|godot|firefox-webkit]"
+[[ $level =~ ^(quick|browser|all|s3|valkey|arm|wine|csharp|godot|firefox-webkit)$ ]] || die "usage: setup.sh [quick|browser|s3|valkey|arm|wine|csharp|godot|firefox-webkit]"
 for program in go node npm; do
   has "$program" || die "$program is missing: install it first"
 done
@@ -174,6 +175,7 @@ case $level in
   browser) redis && browser ;;
   s3) serves_s3 rclone || serves_s3 "$cache/bin/rclone" || from_conda rclone rclone || unpack_rclone || missing+=("rclone 1.65 or later (rclone), or micromamba") ;;
   valkey) has valkey-server || from_conda valkey-server valkey-server || server valkey-server "valkey-server valkey-tools" ;;
+  arm) server qemu-aarch64 qemu-user ;;
   wine)
     system wine wine wine64
     system x86_64-w64-mingw32-ld binutils-mingw-w64-x86-64
