@@ -74,11 +74,15 @@ func (srv *server) announce(ctx context.Context) {
 		return // then they cannot look there either
 	}
 	isSecond := srv.state.Restored || srv.state.Trial || srv.settings.testCopy
-	if other := realGame(ctx, game, dir); other != "" && (isSecond || other.Running()) {
+	other := realGame(ctx, game, dir)
+	if other != "" && (isSecond || other.Running()) {
 		if found, _ := datadir.Find(game, ""); !isSameFile(string(found.Dir), string(dir)) {
 			srv.log.Warn().Msgf("commands without --data still mean the game in %s: if this server replaces it, move that directory away, and restart", other)
 		}
 		return
+	}
+	if found, _ := datadir.Find(game, ""); other != "" && isSameFile(string(found.Dir), string(other)) {
+		srv.log.Warn().Msgf("%s has rooms of this game too, but commands without --data now mean %s", other, dir)
 	}
 	_ = dir.Announce(def) // it fails under the unit, for which install has done it
 }

@@ -66,3 +66,55 @@ func TestOperatorRestoresAnOlderStore(t *testing.T) {
 	m.backedUp()
 	m.run(0, "nothing has changed", "accept-loss")
 }
+
+// Each host accepts the loss. A restore must still know what was given up.
+func TestOperatorChangesHerMind(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, variant{Version: "v1"})
+	args := []string{"--hosts", "2", "--backup-every", "1s"}
+	m.serve(args...).stop()
+	store, earlier := m.data.Path(datadir.Store), filepath.Join(t.TempDir(), "earlier")
+	must(t, os.CopyFS(earlier, os.DirFS(store)))
+	play := func(guest string) string {
+		p := m.join(guest, 0)
+		defer p.Close()
+		p.play("v1", "")
+		p.save()
+		m.backedUp()
+		return p.Guest()
+	}
+	server := m.serve(args...)
+	guest := play("new")
+	server.stop()
+	must(t, os.RemoveAll(store))
+	must(t, os.CopyFS(store, os.DirFS(earlier)))
+
+	server = m.serve(args...)
+	m.reports("store_awaits_restore")
+	m.run(0, "", "accept-loss", "--yes")
+	play(guest)
+	server.stop()
+	m.run(0, "Two histories have diverged in 1 room", "restore")
+}
+
+func TestLostSecretsAndKey(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, variant{Version: "v1"})
+	server := m.serve("--backup-every", "1s")
+	p := m.join("new", 0)
+	p.play("v1", "")
+	p.save()
+	m.backedUp()
+	p.Close()
+	server.stop()
+	must(t, os.RemoveAll(m.data.Path(datadir.Secrets)))
+	m.run(1, "cluster.key is missing", "serve", "--listen", m.listen)
+	m.run(0, "cluster.key is back from a backup", "restore")
+
+	must(t, os.Remove(m.data.Path(datadir.Backups, "own.key")))
+	server = m.serve("--backup-every", "1s")
+	m.join(p.Guest(), p.count).play("v1", "")
+	m.backedUp()
+	server.stop()
+	m.run(0, "nothing was lost", "restore")
+}

@@ -187,6 +187,13 @@ func initData(dir datadir.Dir) error {
 	if !absent(dir.Path(datadir.ClusterKey)) || (!absent(dir.Path(buildsDir)) || !absent(dir.Path(datadir.StateFile))) && !absent(dir.Path(datadir.Secrets)) {
 		return nil
 	}
+	if state, err := os.Stat(dir.Path(datadir.StateFile)); err == nil { // a server has lost its secrets
+		uid, gid := owner(state)
+		if err := os.Mkdir(dir.Path(datadir.Secrets), 0o700); err != nil || uid == os.Geteuid() {
+			return err
+		}
+		return os.Lchown(dir.Path(datadir.Secrets), uid, gid)
+	}
 	entries, err := os.ReadDir(string(dir))
 	if err != nil {
 		return err

@@ -29,6 +29,10 @@ func (s *settings) checkStore(dir datadir.Dir) error {
 	}
 	last, err := dir.ReadState()
 	ran := err == nil && !last.Unused
+	if ran && absent(dir.Path(datadir.ClusterKey)) && !hasGivenClusterKey(dir) {
+		return fmt.Errorf("%s is missing, by which the server knows its guests: put it back, or run limpet restore, which keeps the rooms",
+			dir.Path(datadir.ClusterKey))
+	}
 	awaitsRedis := !ran && !absent(dir.Path(datadir.RoomsInRedis)) && absent(databaseIn(dir))
 	startsAloneOnRedis := s.redis != "" && s.given("join") == "" && !dir.Running()
 	if startsAloneOnRedis && (awaitsRedis || offsite.IsCopy(dir)) {
@@ -130,7 +134,7 @@ func checkDatabase(dir datadir.Dir) error {
 	default:
 		return err
 	}
-	return fmt.Errorf("%s is %s: run limpet restore, or remove %s and %s to start without rooms", databaseIn(dir), what,
+	return fmt.Errorf("%s is %s: run limpet restore, or remove %s and %s to start without rooms, and accept that loss", databaseIn(dir), what,
 		dir.Path(datadir.Store), dir.Path(datadir.StateFile))
 }
 

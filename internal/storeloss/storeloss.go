@@ -196,9 +196,9 @@ func (r Record) Row() []byte {
 }
 
 // Settle ends the loss of the store with an ID: all rooms may start, from the state that they have. If no record is open, the
-// one that it leaves says only when that was.
+// one that it leaves says only when that was. One that is accepted stays, because each host accepts it, and a restore needs it.
 func (l *Loss) Settle(id uint32, now time.Time) {
-	if !l.IsOpen(id) {
+	if !l.IsOpen(id) && !l.IsAccepted(id) {
 		l.Record = Record{Store: id, Since: now}
 	}
 	l.Settled = true

@@ -60,7 +60,7 @@ func (s *Store) checkNotLost(ctx context.Context, t Tenant) error {
 		return err
 	}
 	return fmt.Errorf("%w: it has lost the rooms of this server: if it has an append-only file, restart it with appendonly yes "+
-		"and appendfsync always (CONFIG SET would overwrite the file), or else restore a backup; %s", ErrUnsuitable, t.IfEmpty)
+		"and appendfsync always (CONFIG SET would overwrite the file), or else run the game's command restore; %s", ErrUnsuitable, t.IfEmpty)
 }
 
 // Admit is Inspect for a host. It also returns ErrUnsuitable for a lost store and for that of another cluster, and a

@@ -171,7 +171,7 @@ func (s *Store) prepare(ctx context.Context, noted progress, used bool) error {
 		err = s.checkProgress(ctx, noted)
 	}
 	if isDamage(err) || hasCode(err, sqlite3.SQLITE_NOTADB) {
-		return fmt.Errorf("%w: run the game's command restore", err)
+		return fmt.Errorf("%w: if %s-wal was removed, put it back, and otherwise run the game's command restore", err, FileName)
 	}
 	if err != nil {
 		return err

@@ -78,12 +78,29 @@ func (b defaultBucket) Put(ctx context.Context, name string, data []byte) error 
 func (s *Service) useDefault(uploads *remote.Config) (err error) {
 	dir := s.cfg.Dir
 	to := DefaultOf(dir)
+	if err := s.moveAwayIfKeyless(to); err != nil {
+		return fmt.Errorf("%s is missing, and its backups cannot be moved away: %w", to.OwnKey(), err)
+	}
 	if uploads.Key, err = to.ownKeyOrNew(); err != nil {
 		return fmt.Errorf("%w: restore that file, or move %s away", err, to)
 	}
 	uploads.Bucket = defaultBucket{bucket.Dir(to), uploads.Key, s.measure}
 	uploads.Exclusive, uploads.Identity, uploads.Limit = true, remote.IdentityOf(dir), s.limit
 	return nil
+}
+
+// moveAwayIfKeyless renames a directory of backups that has lost its key. New backups would build on what nobody can read.
+func (s *Service) moveAwayIfKeyless(to Destination) error {
+	if to.HasOwnKey() || !s.cfg.Dir.Has(datadir.Backups) {
+		return nil
+	}
+	all, err := remote.List(context.Background(), bucket.Dir(to))
+	if err != nil || len(all) == 0 {
+		return err
+	}
+	away := fmt.Sprintf("%s-without-key-%d", to, time.Now().UnixMilli())
+	s.cfg.Log.Warn().Msgf("%s is missing, so the backups begin anew; the earlier ones are in %s, and need that file", to.OwnKey(), away)
+	return os.Rename(string(to), away)
 }
 
 // sweepInterval is the time between two calls of sweep.

@@ -41,7 +41,7 @@ func (p *Plan) download(ctx context.Context) error {
 	if err := p.unpackBuild(ctx, m); err != nil {
 		return err
 	}
-	if p.req.Dir != datadir.System(p.req.Game) {
+	if usual, _ := datadir.Default(p.req.Game); p.req.Dir != usual && p.req.Dir != datadir.System(p.req.Game) {
 		p.onServe.Addf("Pass --data %s to install or serve, so that it uses the restored data.", p.req.Dir)
 	}
 	if p.isCarried {
@@ -71,7 +71,7 @@ func (p *Plan) hasRun() bool { return p.req.Dir.Has(datadir.StateFile) }
 func (p *Plan) unpackBuild(ctx context.Context, m remote.Manifest) error {
 	version := cmp.Or(m.Files[offsite.BuildFile].Version, m.Pending[offsite.BuildFile])
 	if p.req.Build == version || version == "" {
-		if !p.hasRun() {
+		if !p.hasRun() && !p.req.TestCopy {
 			p.onServe.Addf("Start the server with %s install, or with serve.", p.req.Command)
 		}
 		return nil

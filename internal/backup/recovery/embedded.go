@@ -11,6 +11,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/backup"
 	"github.com/limpet-games/limpet/internal/backup/merge"
+	"github.com/limpet-games/limpet/internal/backup/offsite"
 	"github.com/limpet-games/limpet/internal/backup/remote"
 	"github.com/limpet-games/limpet/internal/storedump"
 	"github.com/limpet-games/limpet/internal/storeloss"
@@ -24,7 +25,8 @@ import (
 // keepsStore reports whether the embedded store stays, so that the backup is merged into it.
 func (p *Plan) keepsStore() bool {
 	isRelated := !p.req.TestCopy && !p.replacesTestCopy() && backup.Related(p.req.Dir, p.staging)
-	isOwn := p.req.RoomsOnly || p.noBackups != nil || p.replacesOwnData() || isRelated
+	hasLostSecrets := !p.req.TestCopy && p.named.from == offsite.DefaultOf(p.req.Dir) && !p.req.Dir.Has(datadir.ClusterKey)
+	isOwn := p.req.RoomsOnly || hasLostSecrets || p.noBackups != nil || p.replacesOwnData() || isRelated
 	return isOwn && !p.isChosen() && hasRepairableStore(p.req.Store)
 }
 
@@ -71,6 +73,9 @@ func (p *Plan) repairStore(ctx context.Context, later laterBackups) (replaced st
 	case p.noBackups == nil:
 		var result merge.Result
 		result, err = p.mergeInto(ctx, sqliteTarget{store, mirror}, "the store", backup.LastingIn(ctx, p.req.Store, &p.notes), later)
+		if err == nil {
+			err = p.returnLostSecrets()
+		}
 		if err == nil && result.Settled {
 			err = p.rejoinBucket()
 		}
@@ -127,13 +132,16 @@ func (p *Plan) noteDamage(ctx context.Context, store snapshot.Store, damage *sql
 			earlier = append(earlier, string(room))
 		}
 	}
+	if p.noBackups == nil {
+		p.notes.Addf("The store was damaged, so what was played after the backup may be lost.")
+	}
 	for _, list := range []struct {
 		text  string
 		names []string
 	}{
 		{"These rooms are lost, and refuse their players until you restore or close them: %s", lost},
 		{"These rooms were damaged, and may lack what was confirmed after the backup: %s", earlier},
-		{"These tables may lack their latest rows: %s", damage.Tables},
+		{"These tables may lack their latest rows: %s", slices.DeleteFunc(damage.Tables, func(name string) bool { return name == "lease" })},
 	} {
 		if len(list.names) > 0 {
 			p.notes.Addf(list.text, display.Printable(strings.Join(list.names, ", ")))

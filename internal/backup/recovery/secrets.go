@@ -41,6 +41,34 @@ func (p *Plan) keepSecrets(ctx context.Context, own bool, head remote.Last) erro
 	return nil
 }
 
+// returnLostSecrets gives a server that keeps its store, but has lost its cluster secret, the backup's secrets that it lacks.
+// A server that still has that secret may have removed the others on purpose.
+func (p *Plan) returnLostSecrets() error {
+	if p.req.RoomsOnly || p.req.Dir.Has(datadir.ClusterKey) || !p.staging.Has(datadir.ClusterKey) {
+		return nil
+	}
+	root, err := os.OpenRoot(string(p.req.Dir)) // root must not follow the links of the server's user
+	if err != nil {
+		return err
+	}
+	defer func() { _ = root.Close() }()
+	return backup.EachSecret(os.DirFS(string(p.staging)), func(name string) error {
+		if path.Dir(name) != datadir.Secrets || p.req.Dir.Has(name) {
+			return nil
+		}
+		secret, err := os.ReadFile(p.staging.Path(name))
+		if err == nil {
+			err = root.WriteFile(name, secret, 0o600)
+		}
+		if err == nil && p.req.UID != os.Geteuid() {
+			err = root.Lchown(name, p.req.UID, p.req.GID)
+		}
+		p.unchanged = false
+		p.notes.Addf("The secret %s is back from a backup. If you had revoked it, replace it.", display.Printable(name))
+		return err
+	})
+}
+
 // ensureClusterKey gives a secret to a cluster that has run on loopback without one, because every data directory has one.
 func (p *Plan) ensureClusterKey() error {
 	if p.staging.Has(datadir.ClusterKey) || !p.staging.Has(offsite.SettingsFile) {

@@ -63,7 +63,11 @@ func (s source) choose(at time.Time) (remote.ID, error) {
 	if at.IsZero() {
 		return s.head(), nil
 	}
-	id, ok := remote.Latest(s.backups, at)
+	until := at
+	if at.Nanosecond() == 0 { // commands print the times of backups to the second
+		until = at.Add(time.Second - 1)
+	}
+	id, ok := remote.Latest(s.backups, until)
 	if !ok {
 		return id, fmt.Errorf("there is no backup of %s or earlier: the oldest is of %s", at.UTC().Format(time.RFC3339), offsite.TimeOf(s.backups[0]))
 	}

@@ -14,8 +14,8 @@ import (
 var (
 	BackupsFail = condition(byAll, api.Warning, "backups_fail", Condition{
 		Title: "Backups are failing or late", Runbook: "LimpetBackupsFail", causes: []*Condition{StoreSilent, StoreAwaitsRestore},
-		Do: "Check the bucket's address, credentials and quota, or the directory's free space. The server retries by itself, " +
-			"and players are not affected."})
+		Do: "Fix the cause in the details, which may be the bucket's address, credentials or quota, or the directory's free space. " +
+			"The server retries by itself."})
 	BackupCheckFails = condition(byAll, api.Warning, "backup_check_fails", Condition{
 		Title: "The newest backup has failed its check, so a restore may fail too", Runbook: "LimpetBackupsFail",
 		Do: "Fix the cause in the details, and run limpet backup --check. The server replaces damaged objects by itself."})

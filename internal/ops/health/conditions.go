@@ -160,8 +160,8 @@ var (
 		Title: "The store lacks confirmed writes: the rooms concerned wait for a restore, and live rooms play on", Runbook: "LimpetStoreAwaitsRestore",
 		Do: "Leave the hosts running, and run limpet restore where a host runs. " +
 			"If no backup helps, run limpet accept-loss.",
-		doLocal: "Stop the server or its hosts, run limpet restore, and start them again. If a file is missing, put it back in place of " +
-			"the restore. If neither helps, run limpet accept-loss."})
+		doLocal: "Stop the server or its hosts. If the details name a file that you still have, put it back, which loses nothing. Otherwise " +
+			"run limpet restore. Then start them again. If neither helps, run limpet accept-loss."})
 	StoreShared = condition(byHosts, api.Critical, "store_shared", Condition{
 		Title: "Another cluster uses the same store: each changes the other's rooms", Runbook: "LimpetSecondServer",
 		Do: "Stop the cluster to which the data does not belong, and add another prefix=NAME to its --redis URL."})
