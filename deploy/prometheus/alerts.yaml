@@ -96,7 +96,7 @@ groups:
         for: 60s
         labels: { severity: ticket }
         annotations:
-          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}Timers, replies or results have failed, and wait for a retry"
+          summary: "{{ with $labels.instance }}{{ . }}: {{ end }}Timers, replies, results or messages have failed, and wait for a retry"
       - alert: LimpetCheckpointsDamaged
         expr: max without (severity) (limpet_problems{problem=~"checkpoints_damaged"}) == 1
         for: 60s

@@ -16,11 +16,13 @@ type (
 	showsAtOnce  struct{ plain }
 	showsNothing struct{ plain }
 	otherShared  struct{ plain }
+	showsTable   struct{ plain }
 )
 
 func (s *showsFunction) Shared() rooms.View            { return &s.table }
 func (s *showsAtOnce) Shared() rooms.View              { panic("no table yet") }
 func (s *showsNothing) Shared() rooms.View             { return nil }
+func (s *showsTable) Shared() rooms.View               { return &struct{ Hand rooms.Own[string] }{} }
 func (s *otherShared) Shared() any                     { return s }
 func (s *otherShared) Eye(rooms.Member) (x, y float64) { return 0, 0 }
 
@@ -34,7 +36,7 @@ func TestSharedIsCheckedAtStart(t *testing.T) {
 		{&showsAtOnce{}, "kind k: Shared: panicked on a new handler: no table yet (it is also called before Start)"},
 		{&showsNothing{}, "kind k: Shared: it returns <nil>: want a pointer to a struct, such as &state.Table"},
 		{&otherShared{}, ""},
-		{&inn{script: &script{}}, ""},
+		{&showsTable{}, ""},
 	} {
 		kind := methods.Routed(rooms.Kind{Name: "k", New: func() rooms.Handler { return c.handler }})
 		if err := Check(kind); c.want == "" && err != nil || c.want != "" && (err == nil || err.Error() != c.want) {

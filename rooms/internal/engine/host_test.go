@@ -153,7 +153,7 @@ func activate(t *testing.T, h *Host, room wire.RoomID, mode wire.Mode, floor wir
 // activatePublic is activate as by quick play.
 func activatePublic(t *testing.T, h *Host, room wire.RoomID) directory.Location {
 	t.Helper()
-	loc, err := h.activate(t.Context(), room, wire.ModeJoinOrCreate, 0, &directory.Made{Public: true})
+	loc, err := h.activate(t.Context(), room, wire.ModeJoinOrCreate, 0, &directory.Made{By: "a#1"})
 	if err != nil {
 		t.Fatalf("activate %s: %v", room, err)
 	}
