@@ -3,6 +3,7 @@ import { DASH_EVERY } from './step.js';
 
 const $ = (id) => document.getElementById(id);
 const SHOWN = 6;
+const GAP = 8; // pixels between the toast and a limpet at the pool's edge
 
 const TIDES = {
   out: 'Low tide: gather shells', rising: 'Tide coming in: find a rock',
@@ -22,7 +23,7 @@ export class Hud {
 
   /** How many pixels of the pool may be covered, at its top and at its bottom. */
   get covered() {
-    return { top: $('toast').offsetTop + $('toast').offsetHeight, bottom: $('game').offsetHeight - $('dash').offsetTop };
+    return { top: $('toast').offsetTop + $('toast').offsetHeight + GAP, bottom: $('game').offsetHeight - $('dash').offsetTop };
   }
 
   #scores(players, me) {
