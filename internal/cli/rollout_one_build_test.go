@@ -178,7 +178,9 @@ func TestAnInterruptedRolloutIsShownAndBlocksNothing(t *testing.T) {
 				d := c.inCanary()
 				d.cutOff.Store(killed)
 				d.interrupt()
-				<-d.done
+				if <-d.done == nil {
+					t.Error("an interrupted rollout has succeeded")
+				}
 				if killed {
 					c.rollout("--dry-run", 0, "v2 v1 v1 g1") // it waits for the claim to lapse
 				}
@@ -195,7 +197,9 @@ func TestAnInterruptedCanaryIsTriedAgain(t *testing.T) {
 		c.nodes = slices.Delete(c.nodes, 1, 3)
 		d := c.inCanary()
 		d.interrupt()
-		<-d.done
+		if <-d.done == nil {
+			t.Error("an interrupted rollout has succeeded")
+		}
 		c.wantProblem("rollout_interrupted: ") // although all hosts have one build
 		c.rollout("--confirm", 1, "v2 g1", "finish it first")
 		c.withProblem(health.HandlersFail, func(n *modelNode, _ time.Duration) bool { return n.build == "v2" })
@@ -256,7 +260,9 @@ func TestRolloutFromThePreviousRelease(t *testing.T) {
 		d := c.inCanary()
 		c.rollout("", 1, "v2 v1 v1 g1", "another rollout is running")
 		d.interrupt()
-		<-d.done
+		if <-d.done == nil {
+			t.Error("an interrupted rollout has succeeded")
+		}
 		c.rollout("", 0, "v2 v2 v2 g2", "is the canary")
 		c.rollout("--undo", 0, "v1 v1 v1 g1")
 	})

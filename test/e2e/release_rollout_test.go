@@ -25,7 +25,7 @@ func (r release) rollOutWith(t *testing.T, limpet string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { cl.Stop() })
+	t.Cleanup(func() { _ = cl.Stop() })
 	players := crowdOn(ctx, t, cl, "ledger", 8, 1, 2)
 	install(t, program(t, "test/programs/roomd"), roomd)
 	install(t, program(t, "cmd/gatewayd"), gatewayd)

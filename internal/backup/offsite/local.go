@@ -96,7 +96,7 @@ func (s *Service) moveAwayIfKeyless(to Destination) error {
 	}
 	all, err := remote.List(context.Background(), bucket.Dir(to))
 	if err != nil || len(all) == 0 {
-		return err
+		return nil // the first backup reports a directory that cannot be read
 	}
 	away := fmt.Sprintf("%s-without-key-%d", to, time.Now().UnixMilli())
 	s.cfg.Log.Warn().Msgf("%s is missing, so the backups begin anew; the earlier ones are in %s, and need that file", to.OwnKey(), away)

@@ -112,12 +112,12 @@ func candidates(outer reflect.Type) (members, rests []Field) {
 		in := queue[0]
 		for declared := range Indirect(in.Type).Fields() {
 			f := in.inner(declared)
-			switch role := RoleOf(declared); {
-			case role == Member:
+			switch RoleOf(declared) {
+			case Member:
 				members = append(members, f)
-			case role == Rest:
+			case Rest:
 				rests = append(rests, f)
-			case role == Embedded:
+			case Embedded:
 				if !in.repeated {
 					queue = append(queue, embedding{f, seen[Indirect(f.Type)]})
 				}

@@ -25,7 +25,9 @@ import (
 // Limits of a List.
 const (
 	maxCalls = 1024
-	maxBytes = 512 << 10 // of the calls' arguments; beyond it replies wait, and other calls quarantine the room
+	// maxMessages, and half of maxBytes, is what failed messages may take. The room would stop for other calls that do not fit.
+	maxMessages = 512
+	maxBytes    = 512 << 10 // of the calls' arguments; beyond it replies wait, and other calls quarantine the room
 )
 
 const (
@@ -123,9 +125,9 @@ func (l *List) Fits(bytes int) bool {
 	return len(l.Calls()) < maxCalls && bytes <= maxBytes
 }
 
-// FitsMessage is Fits for a message that has failed. Those leave half of the list to other calls, for which the room would stop.
+// FitsMessage is Fits for a message that has failed.
 func (l *List) FitsMessage(bytes int) bool {
-	return len(l.Calls()) < maxCalls/2 && l.Fits(bytes+maxBytes/2)
+	return len(l.Calls()) < maxMessages && l.Fits(bytes+maxBytes/2)
 }
 
 // Add adds a call, which has just failed or is kept without a try.

@@ -34,7 +34,7 @@ type compensation struct {
 }
 
 var compensations = []compensation{
-	{"missing quest rewards", time.Date(2030, 1, 2, 16, 0, 0, 0, time.UTC), 500},
+	{"missing quest rewards", time.Date(2027, 1, 2, 16, 0, 0, 0, time.UTC), 500},
 }
 
 func (w *wallet) Start(r rooms.Room, s rooms.Start) {
