@@ -114,6 +114,9 @@ func TestRolloutGoesBack(t *testing.T) {
 	if err := c.Hosts[1].Ready(ctx); err != nil {
 		t.Fatal(err)
 	}
+	if err := c.Met(ctx); err != nil { // or the rollout would not know of that host
+		t.Fatal(err)
+	}
 	install(t, old, roomd)
 	roll("ledger rolls back from state version 1 to 0, in which its rooms are written")
 	cluster.Sleep(ctx, 500*time.Millisecond)

@@ -40,7 +40,7 @@ async function connect(url) {
       }
     },
   }
-  c.send(frame(0x01, u(1, 3), instance, sized(2, ''), sized(1, 'test-' + library)))
+  c.send(frame(0x01, u(1, 6), instance, sized(2, ''), sized(1, 'test-' + library)))
   await c.next(0x81)
   return c
 }

@@ -25,7 +25,7 @@ class Conn:
             self.send, self.recv = self.ws.send_bytes, self.ws.receive_bytes
             assert self.ws.protocol == "limpet.v1"
             self.drop = lambda: self.ws._response.connection.transport.abort()
-        await self.send(struct.pack(">BB", 1, 3) + instance + s16(b"") + s8(b"test-" + library.encode()))
+        await self.send(struct.pack(">BB", 1, 6) + instance + s16(b"") + s8(b"test-" + library.encode()))
         await self.next(0x81)
         return self
 
