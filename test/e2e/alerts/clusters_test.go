@@ -241,7 +241,7 @@ func wornOut(ctx context.Context, t *testing.T, metrics []string) []trial {
 	}}
 }
 
-// damaged spoils the checkpoints of a host that was killed, and then starts the gateway with too little memory.
+// damaged spoils the checkpoints of a host that was killed, accepts that loss, and then starts the gateway with too little memory.
 func damaged(ctx context.Context, t *testing.T, metrics []string) []trial {
 	c := start(ctx, t, 1, nil)
 	player := connect(ctx, t, c)
@@ -254,7 +254,11 @@ func damaged(ctx context.Context, t *testing.T, metrics []string) []trial {
 	askRedis(ctx, t, c, "eval", `local whole = redis.call("hget", KEYS[1], "data")
 		redis.call("hset", KEYS[1], "pdata", whole, "data", whole:sub(1, -5) .. "torn")`, "1", record)
 	must(t, host.Start())
-	until(ctx, t, c, metrics, func(s scrape) bool { return s.has("checkpoints_damaged") })
+	until(ctx, t, c, metrics, func(s scrape) bool { return s.has("store_awaits_restore") })
+	must(t, gateway.Admin(ctx, "/v1/accept-loss", map[string]any{}, nil))
+	until(ctx, t, c, metrics, func(s scrape) bool {
+		return s.has("checkpoints_damaged") && !s.has("store_awaits_restore") && !s.has("rooms_broken")
+	})
 	player.Close() // the next gateway would refuse its resumes, before or after the last scrape
 	gateway.Signal(syscall.SIGKILL)
 	gateway.Change("", "--memory", "4")
@@ -264,7 +268,7 @@ func damaged(ctx context.Context, t *testing.T, metrics []string) []trial {
 	})
 	return []trial{{name: "a damaged checkpoint, and no memory", step: step, series: stretch(t, false, before, broken),
 		fires: []string{"LimpetCheckpointsDamaged ticket", "LimpetShortOfResources page"},
-		may:   slow + "|LimpetNotReady|LimpetPlayersWithoutRoom"}}
+		may:   slow + "|LimpetNotReady|LimpetPlayersWithoutRoom|LimpetRoomsFail"}}
 }
 
 func askRedis(ctx context.Context, t *testing.T, c *cluster.Cluster, command ...string) string {
