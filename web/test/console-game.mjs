@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 
 const NAME = 'Zoe Seadog';
+const LATER_NAME = 'Zoe Saltdog'; // which no earlier backup can have
 
 /**
  * @param {import('playwright-core').Page} page an empty tab @param {import('playwright-core').Page} player a tab that plays
@@ -63,14 +64,14 @@ export async function runsTheGame(page, player, { at, token, operate }) {
 
   // The same field changes.
   await find(user.toUpperCase());
-  await field('Card.Name').fill(NAME);
+  await field('Card.Name').fill(LATER_NAME);
   await operate('data', 'set', room, 'Card.Name', 'Meanwhile', '--yes');
   await click('Review and save');
   await confirm('Save anyway');
-  await playerIs(NAME);
+  await playerIs(LATER_NAME);
 
   const inBackup = () => operate('data', 'export', room, '--from', '1ms').catch(() => '');
-  while (!(await inBackup()).includes(NAME)) await page.waitForTimeout(2000);
+  while (!(await inBackup()).includes(LATER_NAME)) await page.waitForTimeout(2000);
   const backedUp = new Date().toISOString();
   await click('Changes', 'nav');
   await shows('#backup-state', 'No backup leaves this machine');
@@ -79,7 +80,7 @@ export async function runsTheGame(page, player, { at, token, operate }) {
   await page.locator('#ask input').first().fill(room);
   await page.locator('#ask input').last().fill(backedUp);
   await confirm('restore --at TIME');
-  await shows('#editor-changes', NAME);
+  await shows('#editor-changes', LATER_NAME);
   await page.click('#editor [data-close]');
 
   await player.close();
