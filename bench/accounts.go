@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/client"
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
 	"github.com/limpet-games/limpet/internal/ops/access"
-	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 )

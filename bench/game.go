@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/limpet-games/limpet/internal/botproto"
+	"github.com/limpet-games/limpet/internal/base/botproto"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 )
 

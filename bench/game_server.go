@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/bench/system"
-	"github.com/limpet-games/limpet/internal/botproto"
+	"github.com/limpet-games/limpet/internal/base/botproto"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 )
 

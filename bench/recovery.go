@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/client"
-	"github.com/limpet-games/limpet/internal/backup/remote"
-	"github.com/limpet-games/limpet/internal/botproto"
+	"github.com/limpet-games/limpet/internal/base/botproto"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/ops/backup/remote"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 	"github.com/limpet-games/limpet/wire"
 )

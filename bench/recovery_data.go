@@ -15,9 +15,9 @@ import (
 	"github.com/rs/zerolog"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/limpet-games/limpet/internal/backup/bucket/s3"
-	"github.com/limpet-games/limpet/internal/backup/remote"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/node/datadir"
+	"github.com/limpet-games/limpet/internal/ops/backup/bucket/s3"
+	"github.com/limpet-games/limpet/internal/ops/backup/remote"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 )
 

@@ -19,7 +19,7 @@ import (
 
 	"github.com/limpet-games/limpet/bench/network"
 	"github.com/limpet-games/limpet/bench/system"
-	"github.com/limpet-games/limpet/internal/supervisor"
+	"github.com/limpet-games/limpet/internal/node/supervisor"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 )
 

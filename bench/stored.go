@@ -12,7 +12,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/node/datadir"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 )
 

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/cluster/certs"
+	"github.com/limpet-games/limpet/internal/base/cluster/certs"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 )
 

@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
 )
 
 // Reconnect delays.

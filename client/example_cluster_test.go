@@ -11,13 +11,13 @@ import (
 	"github.com/hashicorp/memberlist"
 	"github.com/rs/zerolog"
 
-	"github.com/limpet-games/limpet/internal/gatewayd"
 	"github.com/limpet-games/limpet/internal/node/daemon"
-	"github.com/limpet-games/limpet/internal/roomd"
-	"github.com/limpet-games/limpet/internal/testkit/memstore"
-	"github.com/limpet-games/limpet/internal/testkit/simnet"
+	"github.com/limpet-games/limpet/internal/program/gatewayd"
+	"github.com/limpet-games/limpet/internal/program/roomd"
 	"github.com/limpet-games/limpet/rooms"
 	_ "github.com/limpet-games/limpet/rooms/host" // sets roomd.Embed
+	"github.com/limpet-games/limpet/test/support/memstore"
+	"github.com/limpet-games/limpet/test/support/simnet"
 )
 
 // chat is the room that the examples join.

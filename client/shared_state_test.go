@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/limpet-games/limpet/internal/state/statesync"
+	"github.com/limpet-games/limpet/internal/base/state/statesync"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 )

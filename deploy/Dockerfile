@@ -11,7 +11,7 @@ RUN CGO_ENABLED=0 go build -trimpath -o /out/roomd $ROOMD \
  && CGO_ENABLED=0 go build -trimpath -o /out/gatewayd ./cmd/gatewayd \
  && CGO_ENABLED=0 go build -trimpath -o /out/limpet ./cmd/limpet
 RUN mkdir -p /files/usr/share/doc/limpet && mkdir -m 1777 /files/tmp \
- && go run ./internal/ship/pack notices linux/$(go env GOARCH) ./cmd/gatewayd ./cmd/limpet $ROOMD > /files/usr/share/doc/limpet/NOTICES.txt
+ && go run ./internal/program/ship/pack notices linux/$(go env GOARCH) ./cmd/gatewayd ./cmd/limpet $ROOMD > /files/usr/share/doc/limpet/NOTICES.txt
 
 FROM scratch
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/

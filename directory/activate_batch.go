@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/cluster/link"
-	"github.com/limpet-games/limpet/internal/sys/stack"
+	"github.com/limpet-games/limpet/internal/base/cluster/link"
+	"github.com/limpet-games/limpet/internal/base/sys/stack"
 	"github.com/limpet-games/limpet/wire"
 )
 

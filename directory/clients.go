@@ -1,7 +1,7 @@
 package directory
 
 import (
-	"github.com/limpet-games/limpet/internal/clientversion"
+	"github.com/limpet-games/limpet/internal/base/clientversion"
 	"github.com/limpet-games/limpet/wire"
 )
 

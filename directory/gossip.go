@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
-	"github.com/limpet-games/limpet/internal/sys/quiet"
+	"github.com/limpet-games/limpet/internal/base/sys/quiet"
 	"github.com/rs/zerolog"
 )
 

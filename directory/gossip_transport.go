@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/memberlist"
 	"github.com/rs/zerolog"
 
-	"github.com/limpet-games/limpet/internal/sys/socket"
+	"github.com/limpet-games/limpet/internal/base/sys/socket"
 )
 
 // gossipTransport carries gossip over UDP and TCP on one port. Memberlist's own transport allocates 64 KiB for each

@@ -3,7 +3,7 @@ package directory
 import (
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/testkit/leaktest"
+	"github.com/limpet-games/limpet/test/support/leaktest"
 )
 
 // longForm makes tests that only compute take their full size. TestLongForms sets it.

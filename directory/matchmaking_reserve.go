@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/limpet-games/limpet/internal/cluster/link"
+	"github.com/limpet-games/limpet/internal/base/cluster/link"
 	"github.com/limpet-games/limpet/wire"
 )
 

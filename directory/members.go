@@ -15,8 +15,8 @@ import (
 	"github.com/hashicorp/memberlist"
 	"github.com/rs/zerolog"
 
-	"github.com/limpet-games/limpet/internal/sys/quiet"
-	"github.com/limpet-games/limpet/internal/sys/recent"
+	"github.com/limpet-games/limpet/internal/base/sys/quiet"
+	"github.com/limpet-games/limpet/internal/base/sys/recent"
 )
 
 // Limits of what Members remembers. The oldest entry is evicted first.

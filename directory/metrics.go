@@ -3,7 +3,7 @@ package directory
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/limpet-games/limpet/internal/sys/metric"
+	"github.com/limpet-games/limpet/internal/base/sys/metric"
 )
 
 // register registers collectors with r, unless r is nil.

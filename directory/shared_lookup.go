@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/stack"
+	"github.com/limpet-games/limpet/internal/base/sys/stack"
 	"github.com/limpet-games/limpet/wire"
 )
 

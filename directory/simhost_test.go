@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/retry"
-	"github.com/limpet-games/limpet/internal/testkit/simnet"
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
+	"github.com/limpet-games/limpet/test/support/simnet"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"unique"
 
-	"github.com/limpet-games/limpet/internal/sys/recent"
+	"github.com/limpet-games/limpet/internal/base/sys/recent"
 	"github.com/limpet-games/limpet/wire"
 )
 

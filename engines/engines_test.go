@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/sys/version"
+	"github.com/limpet-games/limpet/internal/base/sys/version"
 )
 
 // Unity ignores a file of a package from Git that has no .meta file, and one whose GUID another file has.

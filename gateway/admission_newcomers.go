@@ -4,9 +4,9 @@ import (
 	"context"
 	"math/rand/v2"
 
+	"github.com/limpet-games/limpet/internal/base/peer"
+	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/internal/node/overload"
-	"github.com/limpet-games/limpet/internal/peer"
-	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -11,14 +11,14 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/clientversion"
-	"github.com/limpet-games/limpet/internal/cluster/history"
-	"github.com/limpet-games/limpet/internal/cluster/link"
+	"github.com/limpet-games/limpet/internal/base/clientversion"
+	"github.com/limpet-games/limpet/internal/base/cluster/history"
+	"github.com/limpet-games/limpet/internal/base/cluster/link"
+	"github.com/limpet-games/limpet/internal/base/sys/pressure"
+	sys "github.com/limpet-games/limpet/internal/base/sys/socket"
+	"github.com/limpet-games/limpet/internal/base/sys/timer"
 	"github.com/limpet-games/limpet/internal/node/overload"
 	"github.com/limpet-games/limpet/internal/ops/signin"
-	"github.com/limpet-games/limpet/internal/sys/pressure"
-	sys "github.com/limpet-games/limpet/internal/sys/socket"
-	"github.com/limpet-games/limpet/internal/sys/timer"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/limpet-games/limpet/gateway/internal/ratelimit"
 	"github.com/limpet-games/limpet/gateway/internal/routing"
-	"github.com/limpet-games/limpet/internal/cluster/history"
+	"github.com/limpet-games/limpet/internal/base/cluster/history"
 	"github.com/limpet-games/limpet/wire"
 )
 

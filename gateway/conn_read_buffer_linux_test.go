@@ -8,8 +8,8 @@ import (
 	"runtime"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/peer"
-	sys "github.com/limpet-games/limpet/internal/sys/socket"
+	"github.com/limpet-games/limpet/internal/base/peer"
+	sys "github.com/limpet-games/limpet/internal/base/sys/socket"
 	"github.com/limpet-games/limpet/wire"
 )
 

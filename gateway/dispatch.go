@@ -7,8 +7,8 @@ import (
 
 	"github.com/limpet-games/limpet/gateway/internal/routing"
 	"github.com/limpet-games/limpet/gateway/internal/socket"
-	"github.com/limpet-games/limpet/internal/cluster/link"
-	"github.com/limpet-games/limpet/internal/peer"
+	"github.com/limpet-games/limpet/internal/base/cluster/link"
+	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -3,7 +3,7 @@ package gateway
 import (
 	"github.com/limpet-games/limpet/gateway/internal/routing"
 	"github.com/limpet-games/limpet/gateway/internal/socket"
-	"github.com/limpet-games/limpet/internal/peer"
+	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/wire"
 )
 

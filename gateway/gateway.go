@@ -18,7 +18,7 @@ import (
 	"github.com/limpet-games/limpet/gateway/internal/routing"
 	"github.com/limpet-games/limpet/gateway/internal/rungroup"
 	"github.com/limpet-games/limpet/gateway/internal/socket"
-	"github.com/limpet-games/limpet/internal/sys/quiet"
+	"github.com/limpet-games/limpet/internal/base/sys/quiet"
 )
 
 // Gateway serves clients. Create one with New, then call Run once.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/limpet-games/limpet/gateway/internal/ratelimit"
 	"github.com/limpet-games/limpet/gateway/internal/socket"
-	"github.com/limpet-games/limpet/internal/reason"
-	"github.com/limpet-games/limpet/internal/sys/pressure"
+	"github.com/limpet-games/limpet/internal/base/reason"
+	"github.com/limpet-games/limpet/internal/base/sys/pressure"
 )
 
 // door implements socket.Owner.

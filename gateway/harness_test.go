@@ -19,8 +19,8 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/cluster/link"
-	"github.com/limpet-games/limpet/internal/peer"
+	"github.com/limpet-games/limpet/internal/base/cluster/link"
+	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -159,7 +159,7 @@ type message struct {
 	body []byte
 }
 
-// fakeHost speaks internal/peer over a real link, as the test says.
+// fakeHost speaks internal/base/peer over a real link, as the test says.
 type fakeHost struct {
 	t    testing.TB
 	id   string

@@ -7,8 +7,8 @@ import (
 	"github.com/limpet-games/limpet/gateway/internal/metrics"
 	"github.com/limpet-games/limpet/gateway/internal/routing"
 	"github.com/limpet-games/limpet/gateway/internal/socket"
+	"github.com/limpet-games/limpet/internal/base/sys/timer"
 	"github.com/limpet-games/limpet/internal/node/overload"
-	"github.com/limpet-games/limpet/internal/sys/timer"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/limpet-games/limpet/gateway/internal/socket"
-	"github.com/limpet-games/limpet/internal/cluster/history"
-	"github.com/limpet-games/limpet/internal/sys/pressure"
+	"github.com/limpet-games/limpet/internal/base/cluster/history"
+	"github.com/limpet-games/limpet/internal/base/sys/pressure"
 	"github.com/limpet-games/limpet/wire"
 )
 

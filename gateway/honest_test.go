@@ -8,7 +8,7 @@ import (
 
 	"github.com/limpet-games/limpet/gateway/internal/lobby"
 	"github.com/limpet-games/limpet/gateway/internal/ws"
-	"github.com/limpet-games/limpet/internal/peer"
+	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/wire"
 )
 

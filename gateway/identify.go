@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/gateway/internal/ratelimit"
+	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/internal/ops/guest"
 	"github.com/limpet-games/limpet/internal/ops/ticket"
-	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
 )
 

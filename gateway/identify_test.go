@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/internal/ops/guest"
 	"github.com/limpet-games/limpet/internal/ops/ticket"
-	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
 )
 

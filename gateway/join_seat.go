@@ -9,7 +9,7 @@ import (
 
 	"github.com/limpet-games/limpet/gateway/internal/join"
 	"github.com/limpet-games/limpet/gateway/internal/ratelimit"
-	"github.com/limpet-games/limpet/internal/peer"
+	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/internal/node/overload"
-	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
 )
 

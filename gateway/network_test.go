@@ -10,10 +10,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/cluster/link"
-	sys "github.com/limpet-games/limpet/internal/sys/socket"
-	"github.com/limpet-games/limpet/internal/testkit/simnet"
-	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/internal/base/cluster/link"
+	sys "github.com/limpet-games/limpet/internal/base/sys/socket"
+	"github.com/limpet-games/limpet/test/support/simnet"
+	"github.com/limpet-games/limpet/test/support/wait"
 )
 
 // The harness runs on two networks. In memory, time is virtual, the gateway has its real deadlines, and goroutines read

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/reason"
-	"github.com/limpet-games/limpet/internal/sys/pressure"
+	"github.com/limpet-games/limpet/internal/base/reason"
+	"github.com/limpet-games/limpet/internal/base/sys/pressure"
 	"github.com/limpet-games/limpet/wire"
 )
 

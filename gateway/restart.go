@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
 )
 
 // A gateway that restarts in place passes only its listener to its next process. It closes its connections first. Their

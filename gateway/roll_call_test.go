@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/cluster/rollcall"
-	"github.com/limpet-games/limpet/internal/peer"
-	"github.com/limpet-games/limpet/internal/reason"
+	"github.com/limpet-games/limpet/internal/base/cluster/rollcall"
+	"github.com/limpet-games/limpet/internal/base/peer"
+	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/wire"
 )
 

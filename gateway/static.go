@@ -6,8 +6,8 @@ import (
 
 	"github.com/limpet-games/limpet/gateway/internal/forwarded"
 	"github.com/limpet-games/limpet/gateway/internal/socket"
-	"github.com/limpet-games/limpet/internal/site/fallback"
-	"github.com/limpet-games/limpet/internal/sys/pressure"
+	"github.com/limpet-games/limpet/internal/base/sys/fallback"
+	"github.com/limpet-games/limpet/internal/base/sys/pressure"
 )
 
 // servePlain serves requests that are neither a WebSocket handshake nor an origin query. Config.Static has priority;

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/gateway/internal/routing"
-	"github.com/limpet-games/limpet/internal/sys/timer"
+	"github.com/limpet-games/limpet/internal/base/sys/timer"
 )
 
 // sweep maintains the pending connections, the routes and the limits, which have no timers of their own.

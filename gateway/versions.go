@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/limpet-games/limpet/gateway/internal/socket"
-	"github.com/limpet-games/limpet/internal/clientversion"
+	"github.com/limpet-games/limpet/internal/base/clientversion"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/clientversion"
+	"github.com/limpet-games/limpet/internal/base/clientversion"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -16,7 +16,7 @@ import (
 
 // mayMatchTexts lists the packages and files that may branch on the text of an error.
 var mayMatchTexts = []string{
-	"test/...", "bench/...", "internal/testkit/...", "snapshot/storetest/...",
+	"test/...", "bench/...", "snapshot/storetest/...",
 
 	// These read the errors of other programs and libraries.
 	"cmd/limpet/internal/bundle/...", // esbuild
@@ -92,7 +92,7 @@ func TestNoBranchOnAnErrorText(t *testing.T) {
 		}
 		for _, decl := range parsed.Decls {
 			for _, at := range textBranches(decl) {
-				t.Errorf("%s:%d branches on a text: use a sentinel error or internal/reason", name, positions.Position(at).Line)
+				t.Errorf("%s:%d branches on a text: use a sentinel error or internal/base/reason", name, positions.Position(at).Line)
 			}
 		}
 	}
@@ -122,7 +122,7 @@ func TestSharedTextsHaveAWriterAndAReader(t *testing.T) {
 	sharedText := regexp.MustCompile(`reason\.(Text|Log)\w+`)
 	users := map[string][]string{}
 	for _, f := range goFiles(t) {
-		if strings.HasSuffix(f.name, "_test.go") || !slices.Contains(f.imports, module+"/internal/reason") {
+		if strings.HasSuffix(f.name, "_test.go") || !slices.Contains(f.imports, module+"/internal/base/reason") {
 			continue
 		}
 		source, err := os.ReadFile(filepath.Join(root(t), f.pkg, f.name))

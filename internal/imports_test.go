@@ -17,144 +17,47 @@ const module = "github.com/limpet-games/limpet"
 
 // In the tables below, "x/..." matches x and every package below it.
 
-// tiers lists the module's packages from the top down. A package may import its own tier and the tiers below. Tests
+// tiers lists the module's folders from the top down. A package may import its own tier and the tiers below. Tests
 // may import any tier. The longest matching pattern decides.
 var tiers = [][]string{
-	{"cmd/...", "serve/...", "internal/ship/...", "bench/...", "test/..."},
-	{"internal/cli", "internal/backup/...", "internal/gatewayd", "internal/roomd", "rooms/host", "rooms/roomtest", "rooms/matchmaking", "rooms/leaderboard",
-		"rooms/accounts", "games/...", "client/..."},
-	{"gateway/...", "rooms/internal/..."},
-	{"internal/site/...", "internal/ops/..."},
-	{"internal/node/...", "internal/supervisor/..."},
-	{"directory", "snapshot/...", "internal/storedump", "internal/storeloss", "internal/shard", "internal/botproto", "internal/testkit/..."},
-	{"internal/cluster/..."},
-	{"internal/state/..."},
-	{"internal/sys/...", "internal/matching"},
-	{"wire", "internal/peer", "rooms", "rooms/internal/redact", "rooms/internal/route", "rooms/internal/gamedata", "internal/userroom", "internal/reason", "internal/clientversion",
-		"internal/state/schema", "internal/state/gotype", "web", "engines", "docs", "."},
+	{"cmd/...", "serve/...", "internal/program/ship/...", "bench/...", "test/..."},
+	{"internal/program/...", "rooms/...", "games/...", "client/..."},
+	{"gateway/...", "rooms/internal/manage/...", "rooms/internal/engine/..."},
+	{"internal/ops/..."},
+	{"internal/node/..."},
+	{"rooms/internal/save/...", "rooms/internal/mail/courier"},
+	{"directory", "snapshot/...", "test/support/..."},
+	{"rooms/internal/actor/...", "rooms/internal/mail", "rooms/internal/save/codec", "rooms/internal/save/commit", "rooms/internal/save/result"},
+	{"internal/base/...", "rooms", "rooms/internal/kind/...", "wire", "web", "engines", "docs", "."},
 }
 
 // otherModules stands for every third-party package in only.
 const otherModules = "other modules"
 
 // only restricts some packages further than their tier does: besides the standard library, they import only what is
-// listed. Most of them are compiled into every game or client.
+// listed. They are compiled into every game's tests or every client, or they show what a game can do with the public API.
 var only = map[string][]string{
-	"wire":                   {},
-	"internal/peer":          {"wire"},
-	"internal/reason":        {"wire", "internal/peer"},
-	"internal/clientversion": {"wire"},
-	"web":                    {},
-	"engines":                {},
-	"docs":                   {},
-	"rooms":                  {"rooms/internal/redact", "rooms/internal/route", "internal/userroom"},
-	"internal/userroom":      {},
-	"rooms/internal/route":   {"rooms/internal/gamedata", "internal/state/schema", "internal/state/gotype"},
-	"internal/state/schema":  {"internal/clientversion", "internal/state/gotype"},
-	"internal/state/gotype":  {},
-	"rooms/internal/redact":  {},
-	"rooms/internal/codec":   {"wire", "internal/state/mirror", "internal/state/document", "internal/state/gotype", otherModules},
-	"rooms/internal/phase":   {},
-	"rooms/internal/commit":  {},
-	"rooms/internal/claim":   {},
-	"rooms/internal/saving":  {},
-	"rooms/internal/result":  {"rooms/internal/codec", otherModules},
-	"rooms/internal/actor": {
-		"rooms", "rooms/internal/commit", "rooms/internal/mail", "rooms/internal/codec", "rooms/internal/route", "rooms/internal/stream",
-		"rooms/internal/deadline", "rooms/internal/panics", "rooms/internal/task", "rooms/internal/admit", "rooms/internal/spectate",
-		"rooms/internal/share", "rooms/internal/transfer", "rooms/internal/stay", "rooms/internal/result",
-		"rooms/internal/cooldown", "rooms/internal/outage", "rooms/internal/backlog", "rooms/internal/gamedata", "internal/cluster/rollcall",
-		"rooms/internal/failed", "rooms/internal/compat", "wire", "internal/peer", "internal/state/document", "internal/state/gotype", "internal/state/mirror", "internal/state/statesync", "internal/sys/recent",
-		"rooms/internal/maker", "rooms/internal/mistake", "internal/sys/prefetch", "internal/userroom", "internal/reason", otherModules,
-	},
-	"rooms/internal/maker":    {"rooms", "rooms/internal/mail", "rooms/internal/route", "wire"},
-	"rooms/internal/gamedata": {},
-	"rooms/internal/deadline": {},
-	"rooms/internal/reminder": {},
-	"rooms/internal/panics":   {},
-	"rooms/internal/task":     {"rooms", "rooms/internal/commit", "rooms/internal/codec", "rooms/internal/deadline", "rooms/internal/redact", "rooms/internal/stream", "wire"},
-	"rooms/internal/admit":    {"rooms", "rooms/internal/compat", "rooms/internal/gamedata", "rooms/internal/route", "rooms/internal/mail", "rooms/internal/panics", "rooms/internal/redact", "rooms/internal/stream", "wire", "internal/peer", "internal/sys/recent"},
-	"rooms/internal/spectate": {"rooms", "rooms/internal/deadline", "rooms/internal/stream", "wire", "internal/peer", "internal/state/statesync", "internal/sys/recent"},
-	"rooms/internal/share":    {"rooms", "rooms/internal/deadline", "rooms/internal/panics", "rooms/internal/stream", "wire", "internal/peer", "internal/state/mirror", "internal/state/statesync", "internal/sys/prefetch"},
-	"rooms/internal/transfer": {
-		"rooms", "rooms/internal/codec", "rooms/internal/commit", "rooms/internal/deadline", "rooms/internal/mail", "rooms/internal/stream",
-		"rooms/internal/compat", "rooms/internal/route", "rooms/internal/stay", "wire", "internal/peer", "internal/sys/recent", "internal/userroom",
-	},
-	"rooms/internal/outage":   {"rooms/internal/deadline", "wire", "internal/peer"},
-	"rooms/internal/backlog":  {"rooms/internal/deadline", "rooms/internal/stream", "wire", "internal/peer"},
-	"rooms/internal/cooldown": {"internal/sys/recent", "wire"},
-	"rooms/internal/stay":     {"rooms/internal/stream", "wire", "internal/peer"},
-	"rooms/internal/failed":   {"rooms/internal/commit", "rooms/internal/deadline", otherModules},
-	"rooms/internal/stream":   {"wire", "internal/peer", "internal/reason"},
-	"rooms/internal/mail":     {"rooms", "wire"},
-	"rooms/internal/courier":  {"rooms/internal/mail", "directory", "wire", "internal/cluster/link", "internal/sys/...", otherModules},
-	"rooms/internal/batch":    {"snapshot", "internal/sys/..."},
-	"rooms/internal/declared": {"rooms", "rooms/internal/compat", "rooms/internal/gamedata", "rooms/internal/route", "snapshot", "wire",
-		"internal/state/schema", "internal/state/gotype", "internal/sys/retry", "internal/sys/timer", otherModules},
-	"rooms/internal/reseal":   {"snapshot", "wire", "internal/ops/deletion", "internal/sys/retry", otherModules},
-	"rooms/internal/rewrite":  {otherModules},
-	"rooms/internal/runqueue": {"internal/sys/..."},
-	"rooms/internal/lease":    {"directory", "snapshot", "internal/sys/...", "internal/reason", otherModules},
-	"rooms/internal/profiles": {
-		"rooms", "rooms/internal/actor", "rooms/internal/lease", "rooms/internal/copies", "snapshot", "wire",
-		"internal/ops/api", "internal/state/document", "internal/sys/pace", "internal/userroom", otherModules,
-	},
-	"rooms/internal/copies": {
-		"rooms", "rooms/internal/actor", "rooms/internal/batch", "rooms/internal/codec", "rooms/internal/lease", "rooms/internal/mail", "snapshot", "wire",
-		"internal/ops/api", "internal/ops/query", "internal/reason", "internal/state/document", "internal/sys/...", "internal/userroom", otherModules,
-	},
-	"rooms/internal/stored": {
-		"rooms", "rooms/internal/actor", "rooms/internal/batch", "rooms/internal/codec", "rooms/internal/copies", "rooms/internal/courier", "rooms/internal/lease",
-		"rooms/internal/mail", "rooms/internal/profiles", "rooms/internal/retention", "rooms/internal/route", "directory", "snapshot", "wire",
-		"internal/ops/api", "internal/reason", "internal/state/document", "internal/sys/...", otherModules,
-	},
-	"rooms/internal/compat": {"rooms", "rooms/internal/gamedata", "rooms/internal/route", "wire"},
-	"rooms/internal/builds": {
-		"rooms/internal/compat", "rooms/internal/declared", "rooms/internal/mail", "rooms/internal/transfer", "directory", "snapshot", "wire",
-		"internal/cluster/link", "internal/sys/...", otherModules,
-	},
-	"rooms/internal/retention": {
-		"rooms/internal/copies", "internal/state/loss", "internal/reason",
-		"rooms", "rooms/internal/actor", "rooms/internal/lease", "directory", "snapshot", "wire", "internal/ops/api",
-		"internal/sys/...", otherModules,
-	},
-	"rooms/internal/migration/...": {"rooms/internal/migration", "directory", "wire", "internal/ops/api"},
-	"rooms/internal/balance":       {"rooms/internal/migration", "directory", "wire", "internal/ops/api", "internal/sys/...", otherModules},
-	"rooms/internal/drain": {
-		"rooms/internal/migration", "directory", "wire", "internal/ops/api", "internal/cluster/history", "internal/sys/...", otherModules,
-	},
-	"rooms/matchmaking": {"rooms", "rooms/internal/route", "internal/matching"},
-	"rooms/leaderboard": {"rooms", "rooms/internal/route"},
-	"internal/matching": {},
+	"wire":                         {},
+	"web":                          {},
+	"engines":                      {},
+	"docs":                         {},
+	"rooms":                        {"rooms/internal/kind/redact", "rooms/internal/kind/route", "internal/base/userroom"},
+	"rooms/internal/kind/route":    {"rooms/internal/kind/gamedata", "internal/base/state/schema", "internal/base/state/gotype"},
+	"rooms/internal/kind/gamedata": {},
+	"rooms/internal/kind/redact":   {},
+	"internal/base/userroom":       {},
+	"internal/base/clientversion":  {"wire"},
+	"internal/base/state/schema":   {"internal/base/clientversion", "internal/base/state/gotype"},
+	"internal/base/state/gotype":   {},
+	"internal/base/matching":       {},
+	"rooms/matchmaking":            {"rooms", "rooms/internal/kind/route", "internal/base/matching"},
+	"rooms/leaderboard":            {"rooms", "rooms/internal/kind/route"},
 	"rooms/roomtest": {
-		"rooms", "rooms/internal/actor", "rooms/internal/admit", "rooms/internal/mail", "rooms/internal/route", "rooms/internal/task", "rooms/internal/backlog",
-		"rooms/internal/transfer", "rooms/internal/stay", "rooms/internal/maker", "rooms/internal/mistake", "rooms/internal/codec", "internal/botproto", "internal/state/statesync",
-		"internal/state/document", "internal/state/gotype", "internal/cluster/rollcall", "internal/sys/process", "internal/sys/textfile", "internal/reason", "snapshot", "wire", "internal/peer",
+		"rooms", "rooms/internal/actor/...", "rooms/internal/kind/...", "rooms/internal/mail", "rooms/internal/save/codec", "internal/base/...", "snapshot", "wire",
 	},
-	"games/...":             {"rooms", "games/..."},
-	"client":                {"wire", "internal/clientversion", "internal/state/statesync", "internal/sys/version", "internal/sys/retry", otherModules},
-	"client/bot":            {"client", "client/bot/internal/meter", "internal/clientversion", "rooms", "wire", "internal/botproto", "internal/state/statesync", "internal/sys/version", "internal/sys/retry", "internal/sys/process", "internal/reason", otherModules},
-	"snapshot/...":          {"snapshot/...", "wire", "internal/storedump", "internal/storeloss", "internal/shard", "internal/sys/...", "internal/testkit/...", otherModules},
-	"internal/botproto":     {"wire"},
-	"gateway/internal/...":  {"gateway/internal/...", "wire", "internal/peer", "internal/sys/...", otherModules},
-	"gateway/internal/join": {"directory", "wire", "internal/peer", "internal/reason", "internal/sys/retry", "internal/userroom"},
-	"gateway/internal/socket": {
-		"gateway/internal/flow", "gateway/internal/forwarded", "gateway/internal/metrics", "gateway/internal/poll", "gateway/internal/proxyproto",
-		"gateway/internal/ratelimit", "gateway/internal/rungroup", "gateway/internal/ws", "wire", "internal/reason", "internal/sys/...", otherModules,
-	},
-	"gateway/internal/routing": {
-		"gateway/internal/...", "directory", "wire", "internal/peer", "internal/cluster/...", "internal/reason", "internal/sys/...", "internal/userroom", otherModules,
-	},
-	"gateway/internal/lobby":  {"directory", "wire", otherModules},
-	"internal/state/...":      {"internal/state/...", "internal/clientversion", "internal/sys/prefetch", "rooms"},
-	"internal/state/document": {otherModules},
-	"internal/ops/api": {
-		"directory", "snapshot", "wire", "internal/ops/query", "internal/cluster/history", "internal/state/schema",
-		"internal/state/document", "internal/clientversion", "internal/sys/textfile", "internal/sys/version",
-	},
-	"internal/ops/judge":  {"internal/ops/api", "wire"},
-	"internal/ops/query":  {"internal/state/document", "internal/node/flags", otherModules},
-	"internal/ops/ticket": {"wire", "internal/peer", "internal/ops/guest"},
+	"games/...":            {"rooms", "games/..."},
+	"client/...":           {"client/...", "rooms", "wire", "internal/base/...", otherModules},
+	"gateway/internal/...": {"gateway/internal/...", "directory", "wire", "internal/base/...", otherModules},
 	"cmd/limpet/internal/starter/...": {
 		"cmd/limpet/internal/starter/...", "rooms", "rooms/host", "rooms/matchmaking", "rooms/leaderboard", "rooms/accounts", "client/bot", "web", "engines",
 	},
@@ -162,23 +65,21 @@ var only = map[string][]string{
 
 // apart lists pairs of packages that never import each other, not even in tests, with the reason.
 var apart = map[[2]string]string{
-	{"gateway/...", "rooms/..."}:                "gateways and hosts meet only on a link; what both need belongs in internal/peer",
-	{"rooms/...", "internal/backup/bucket/..."}: "a game's own builds and tests would compile the libraries of remote backups",
-	{"rooms/...", "internal/backup/remote"}:     "a game's own builds and tests would compile the libraries of remote backups",
-	{"internal/cli", "games/..."}:               "every built game contains the operators' commands",
-	{"games/...", "rooms/host"}:                 "a game is tested with rooms/roomtest, as its author would test it",
-	{"snapshot/...", "directory"}:               "the store decides and the directory gives hints, so neither may depend on the other",
-	{"rooms/internal/actor", "directory"}:       "a room is a pure state machine",
-	{"rooms/internal/codec", "directory"}:       "a room is a pure state machine",
+	{"gateway/...", "rooms/..."}:                    "gateways and hosts meet only on a link; what both need belongs in internal/base/peer",
+	{"rooms/...", "internal/ops/backup/bucket/..."}: "a game's own builds and tests would compile the libraries of remote backups",
+	{"rooms/...", "internal/ops/backup/remote"}:     "a game's own builds and tests would compile the libraries of remote backups",
+	{"internal/program/cli", "games/..."}:           "every built game contains the operators' commands",
+	{"games/...", "rooms/host"}:                     "a game is tested with rooms/roomtest, as its author would test it",
+	{"snapshot/...", "directory"}:                   "the store decides and the directory gives hints, so neither may depend on the other",
 }
 
 // soleImporter maps a third-party module to the one package that may import it, and the reason.
 var soleImporter = map[string][2]string{
 	"golang.org/x/oauth2":              {"rooms/accounts", "only games with sign-in need it"},
 	"github.com/coreos/go-oidc":        {"rooms/accounts", "only games with sign-in need it"},
-	"github.com/caddyserver/certmagic": {"internal/site/autotls", "only gateways need it"},
-	"github.com/minio/minio-go":        {"internal/backup/bucket/s3", "only backups need it"},
-	"filippo.io/age":                   {"internal/backup/remote", "only backups need it"},
+	"github.com/caddyserver/certmagic": {"internal/program/site/autotls", "only gateways need it"},
+	"github.com/minio/minio-go":        {"internal/ops/backup/bucket/s3", "only backups need it"},
+	"filippo.io/age":                   {"internal/ops/backup/remote", "only backups need it"},
 	"github.com/evanw/esbuild":         {"cmd/limpet/internal/bundle", "every game's build would compile it"},
 }
 
@@ -227,7 +128,7 @@ func wrong(pkg, imported string, inTest bool) string {
 		imported = otherModules
 	case tierOf(imported) < tierOf(pkg):
 		return "it is in a higher tier"
-	case matches("internal/testkit/...", imported) && tierOf(pkg) > 0 && !matches("internal/testkit/...", pkg) && pkg != "snapshot/storetest":
+	case matches("test/support/...", imported) && tierOf(pkg) > 0 && !matches("test/support/...", pkg) && pkg != "snapshot/storetest":
 		return "only tests use test doubles"
 	}
 	for pattern, allowed := range only {
@@ -254,23 +155,24 @@ func TestRulesCatchWhatTheyForbid(t *testing.T) {
 		{"games/arena", module + "/rooms", false, false},
 		{"games/arena", module + "/wire", false, true},
 		{"games/arena", module + "/rooms/roomtest", true, false},
-		{"wire", module + "/internal/cluster/link", false, true},
-		{"gateway/internal/ws", module + "/directory", false, true},
+		{"wire", module + "/internal/base/cluster/link", false, true},
+		{"gateway/internal/ws", module + "/snapshot", false, true},
+		{"rooms/internal/actor/task", module + "/directory", false, true},
 		{"gateway/internal/lobby", module + "/directory", false, false},
 		{"gateway/internal/lobby", module + "/gateway", false, true},
 		{"elsewhere", "fmt", false, true},
-		{"internal/sys/metric", module + "/internal/cluster/link", false, true},
+		{"internal/base/sys/metric", module + "/directory", false, true},
 		{"internal/node/daemon", module + "/internal/ops/admin", false, true},
 		{"internal/ops/admin", module + "/internal/node/daemon", false, false},
 		{"internal/node/daemon", module + "/internal/ops/admin", true, false},
-		{"rooms/host", module + "/internal/testkit/memstore", false, true},
+		{"rooms/host", module + "/test/support/memstore", false, true},
 		{"cmd/limpet/internal/dev", module + "/internal/node/daemon", false, false},
 		{"cmd/limpet/internal/bundle", "github.com/evanw/esbuild/pkg/api", false, false},
-		{"internal/gatewayd", "github.com/evanw/esbuild/pkg/api", false, true},
-		{"internal/cli", "github.com/evanw/esbuild/pkg/api", false, true},
-		{"internal/cli", module + "/cmd/limpet/internal/dev", false, true},
-		{"internal/cli", module + "/cmd/limpet/internal/starter", false, true},
-		{"internal/cli", module + "/games/chat", false, true},
+		{"internal/program/gatewayd", "github.com/evanw/esbuild/pkg/api", false, true},
+		{"internal/program/cli", "github.com/evanw/esbuild/pkg/api", false, true},
+		{"internal/program/cli", module + "/cmd/limpet/internal/dev", false, true},
+		{"internal/program/cli", module + "/cmd/limpet/internal/starter", false, true},
+		{"internal/program/cli", module + "/games/chat", false, true},
 	} {
 		if got := wrong(c.pkg, c.imported, c.test); (got != "") != c.bad {
 			t.Errorf("%s imports %s: %q", c.pkg, c.imported, got)

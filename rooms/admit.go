@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/limpet-games/limpet/rooms/internal/route"
+	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 )
 
 // OnAdmit returns the route for joins, in a kind that looks something up before

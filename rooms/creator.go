@@ -1,6 +1,6 @@
 package rooms
 
-import "github.com/limpet-games/limpet/rooms/internal/route"
+import "github.com/limpet-games/limpet/rooms/internal/kind/route"
 
 // Creator specifies who may create the rooms of a kind, besides the game's backend
 // and [Transfer], which always may. Combine values with |. By default, clients may

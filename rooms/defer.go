@@ -3,7 +3,7 @@ package rooms
 import (
 	"fmt"
 
-	"github.com/limpet-games/limpet/rooms/internal/route"
+	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 )
 
 // ResponseID identifies a response that was postponed with [Defer]. It is unique

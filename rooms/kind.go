@@ -5,7 +5,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/limpet-games/limpet/rooms/internal/route"
+	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 )
 
 // Kind describes a type of room: its name, its handler and its settings. Most

@@ -3,7 +3,7 @@ package rooms
 import (
 	"errors"
 
-	"github.com/limpet-games/limpet/rooms/internal/route"
+	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 )
 
 // OnCreate returns the route that lets players create rooms with settings, which

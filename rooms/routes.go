@@ -1,7 +1,7 @@
 package rooms
 
 import (
-	"github.com/limpet-games/limpet/rooms/internal/route"
+	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 )
 
 // Route is an entry of [Kind.Routes]: a function that handles one type of data.

@@ -1,6 +1,6 @@
 package rooms
 
-import "github.com/limpet-games/limpet/rooms/internal/route"
+import "github.com/limpet-games/limpet/rooms/internal/kind/route"
 
 // OnSpectate returns the route that decides who may watch; see [Kind.MaxSpectators].
 // f receives the join data as for [OnJoin], and returns an error to reject the

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/limpet-games/limpet/rooms/internal/redact"
+	"github.com/limpet-games/limpet/rooms/internal/kind/redact"
 )
 
 // Post returns a webhook: a task function that sends its payload to a URL in an

@@ -1,6 +1,6 @@
 package rooms
 
-import "github.com/limpet-games/limpet/internal/userroom"
+import "github.com/limpet-games/limpet/internal/base/userroom"
 
 // UserRoom returns the ID of a user's room of a [Kind.PerUser] kind. It is
 // KIND/USER if user is a guest ID, or a valid room name without '~' other than

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/client"
-	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/test/support/wait"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -13,11 +13,11 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/limpet-games/limpet/internal/backup/offsite"
-	"github.com/limpet-games/limpet/internal/backup/remote"
 	"github.com/limpet-games/limpet/internal/node/daemon"
+	"github.com/limpet-games/limpet/internal/node/datadir"
 	"github.com/limpet-games/limpet/internal/node/flags"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/ops/backup/offsite"
+	"github.com/limpet-games/limpet/internal/ops/backup/remote"
 )
 
 // A cluster's backup is that of a server with one of its hosts and one of its gateways, so that a restore treats both alike.

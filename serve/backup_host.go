@@ -9,13 +9,13 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/limpet-games/limpet/internal/backup/check"
-	"github.com/limpet-games/limpet/internal/backup/hosted"
-	"github.com/limpet-games/limpet/internal/backup/offsite"
-	"github.com/limpet-games/limpet/internal/backup/remote"
-	"github.com/limpet-games/limpet/internal/roomd"
-	"github.com/limpet-games/limpet/internal/storeloss"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/node/datadir"
+	"github.com/limpet-games/limpet/internal/ops/backup/check"
+	"github.com/limpet-games/limpet/internal/ops/backup/hosted"
+	"github.com/limpet-games/limpet/internal/ops/backup/offsite"
+	"github.com/limpet-games/limpet/internal/ops/backup/remote"
+	"github.com/limpet-games/limpet/internal/program/roomd"
+	"github.com/limpet-games/limpet/snapshot/storeloss"
 )
 
 // newHostBackups implements [roomd.NewBackups].

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/limpet-games/limpet/internal/backup"
-	"github.com/limpet-games/limpet/internal/backup/check"
-	"github.com/limpet-games/limpet/internal/backup/offsite"
-	"github.com/limpet-games/limpet/internal/backup/remote"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/node/datadir"
+	"github.com/limpet-games/limpet/internal/ops/backup"
+	"github.com/limpet-games/limpet/internal/ops/backup/check"
+	"github.com/limpet-games/limpet/internal/ops/backup/offsite"
+	"github.com/limpet-games/limpet/internal/ops/backup/remote"
 )
 
 // A server begins to send backups to a destination only under a key that its operator has: one from --backup-key, or one that

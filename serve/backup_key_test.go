@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/backup/offsite"
-	"github.com/limpet-games/limpet/internal/backup/remote"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/node/datadir"
+	"github.com/limpet-games/limpet/internal/ops/backup/offsite"
+	"github.com/limpet-games/limpet/internal/ops/backup/remote"
 )
 
 func TestBackupsLeaveOnlyUnderAKeyThatTheOperatorHas(t *testing.T) {

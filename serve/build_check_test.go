@@ -15,8 +15,8 @@ import (
 
 	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/internal/ops/health"
-	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/snapshot/storetest"
+	"github.com/limpet-games/limpet/test/support/wait"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/node/datadir"
 )
 
 func TestUnusableExecutablesAreRejected(t *testing.T) {

@@ -8,12 +8,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/limpet-games/limpet/internal/cli"
-	"github.com/limpet-games/limpet/internal/gatewayd"
+	"github.com/limpet-games/limpet/internal/base/sys/installation"
+	"github.com/limpet-games/limpet/internal/base/sys/version"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/ops/signin"
-	"github.com/limpet-games/limpet/internal/sys/installation"
-	"github.com/limpet-games/limpet/internal/sys/version"
+	"github.com/limpet-games/limpet/internal/program/cli"
+	"github.com/limpet-games/limpet/internal/program/gatewayd"
 )
 
 // app is a game's executable.

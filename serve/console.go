@@ -7,10 +7,10 @@ import (
 	"os"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/sys/installation"
+	"github.com/limpet-games/limpet/internal/node/datadir"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/turn"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
-	"github.com/limpet-games/limpet/internal/sys/installation"
 )
 
 // installation tells the children how this server is operated.

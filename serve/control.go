@@ -15,12 +15,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/cli"
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
+	"github.com/limpet-games/limpet/internal/node/datadir"
 	"github.com/limpet-games/limpet/internal/ops/judge"
 	"github.com/limpet-games/limpet/internal/ops/rollout"
 	"github.com/limpet-games/limpet/internal/ops/turn"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
-	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/internal/program/cli"
 )
 
 // On the control socket, a client sends a reloadRequest as a line of JSON, and then the executable. The server responds

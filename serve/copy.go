@@ -9,10 +9,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/backup"
-	"github.com/limpet-games/limpet/internal/backup/offsite"
+	"github.com/limpet-games/limpet/internal/node/datadir"
 	"github.com/limpet-games/limpet/internal/node/flags"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/ops/backup"
+	"github.com/limpet-games/limpet/internal/ops/backup/offsite"
 	"github.com/limpet-games/limpet/snapshot/redisstore"
 )
 

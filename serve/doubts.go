@@ -9,11 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/backup/bucket/s3"
-	"github.com/limpet-games/limpet/internal/backup/offsite"
+	"github.com/limpet-games/limpet/internal/node/datadir"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/ops/alert"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/ops/backup/bucket/s3"
+	"github.com/limpet-games/limpet/internal/ops/backup/offsite"
 )
 
 // A valid setting may still mean something else to the operator than to the server. The rules for such values are:

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/limpet-games/limpet/internal/sys/textfile"
+	"github.com/limpet-games/limpet/internal/base/sys/textfile"
 )
 
 // envEntry matches the first entry of an environment file: an assignment, whose value may have several lines, or else any line.

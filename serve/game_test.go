@@ -18,9 +18,9 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/signin"
-	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/host"
+	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // variant describes a build of the test game. This test's executable is that build if the variant is appended to it.

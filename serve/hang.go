@@ -10,8 +10,8 @@ import (
 	"regexp"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/supervisor"
-	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
+	"github.com/limpet-games/limpet/internal/node/supervisor"
 )
 
 // probePeriod is the time between two liveness probes of a child, and their timeout. Tests shorten it.

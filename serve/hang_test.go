@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/supervisor"
+	"github.com/limpet-games/limpet/internal/node/supervisor"
 )
 
 func TestAwaitHang(t *testing.T) {

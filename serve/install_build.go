@@ -6,9 +6,9 @@ import (
 	"io"
 	"os"
 
+	"github.com/limpet-games/limpet/internal/base/sys/version"
+	"github.com/limpet-games/limpet/internal/node/datadir"
 	"github.com/limpet-games/limpet/internal/ops/rollout"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
-	"github.com/limpet-games/limpet/internal/sys/version"
 )
 
 // The service runs the installed executable without a canary. So install accepts only the build that the

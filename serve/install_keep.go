@@ -14,8 +14,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/limpet-games/limpet/internal/backup/offsite"
 	"github.com/limpet-games/limpet/internal/node/flags"
+	"github.com/limpet-games/limpet/internal/ops/backup/offsite"
 )
 
 // keeper makes install keep the settings that it is not given.

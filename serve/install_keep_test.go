@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/cli"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/node/datadir"
+	"github.com/limpet-games/limpet/internal/program/cli"
 )
 
 // planInstall returns the service that install would write over old, and what it says about that.

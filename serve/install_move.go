@@ -12,17 +12,17 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/limpet-games/limpet/internal/backup"
-	"github.com/limpet-games/limpet/internal/backup/hosted"
-	"github.com/limpet-games/limpet/internal/backup/offsite"
-	"github.com/limpet-games/limpet/internal/backup/recovery"
+	"github.com/limpet-games/limpet/internal/node/datadir"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/ops/backup"
+	"github.com/limpet-games/limpet/internal/ops/backup/hosted"
+	"github.com/limpet-games/limpet/internal/ops/backup/offsite"
+	"github.com/limpet-games/limpet/internal/ops/backup/recovery"
 	"github.com/limpet-games/limpet/internal/ops/health"
-	"github.com/limpet-games/limpet/internal/storedump"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/snapshot/redisstore"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
+	"github.com/limpet-games/limpet/snapshot/storedump"
 )
 
 // A move takes the rooms from the installed service to the one that replaces it. Most installs have nothing to move:

@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"github.com/limpet-games/limpet/internal/node/daemon"
+	"github.com/limpet-games/limpet/internal/node/datadir"
 	"github.com/limpet-games/limpet/internal/node/flags"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 )
 
 // The files of a service are the only record of its settings, and an operator may have edited them. This file reverses

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/test/support/wait"
 )
 
 func TestReloadOutlastsAnInterrupt(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
-	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/internal/node/datadir"
+	"github.com/limpet-games/limpet/test/support/wait"
 )
 
 // crash kills a server and its children at one instant.

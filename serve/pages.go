@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/site/pages"
+	"github.com/limpet-games/limpet/internal/program/site/pages"
 )
 
 // The gateway serves the directory that pagesLink points to. It holds hard links to the current build's pages, and in

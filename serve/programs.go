@@ -10,14 +10,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/state/loss"
+	"github.com/limpet-games/limpet/internal/base/sys/textfile"
 	"github.com/limpet-games/limpet/internal/node/daemon"
+	"github.com/limpet-games/limpet/internal/node/datadir"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/rehearsal"
 	"github.com/limpet-games/limpet/internal/ops/rollout"
-	"github.com/limpet-games/limpet/internal/state/loss"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
-	"github.com/limpet-games/limpet/internal/sys/textfile"
 )
 
 // programs runs the offline commands of builds on a server's store.

@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
 )
 
 const readyPoll = 100 * time.Millisecond

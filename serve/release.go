@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"fmt"
 
+	"github.com/limpet-games/limpet/internal/base/sys/version"
 	"github.com/limpet-games/limpet/internal/node/skew"
-	"github.com/limpet-games/limpet/internal/sys/version"
 )
 
 // checkRelease returns an error if a build's release of Limpet is too far from that of the hosts, or from that of this process

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/sys/version"
+	"github.com/limpet-games/limpet/internal/base/sys/version"
 )
 
 func TestReloadRefusesASkippedRelease(t *testing.T) {

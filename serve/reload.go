@@ -8,9 +8,9 @@ import (
 	"os"
 	"os/signal"
 
-	"github.com/limpet-games/limpet/internal/cli"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
-	"github.com/limpet-games/limpet/internal/sys/atomicfile"
+	"github.com/limpet-games/limpet/internal/base/sys/atomicfile"
+	"github.com/limpet-games/limpet/internal/node/datadir"
+	"github.com/limpet-games/limpet/internal/program/cli"
 )
 
 const dataHelp = "data directory of limpet serve; found automatically"

@@ -16,9 +16,9 @@ import (
 	"testing"
 
 	"github.com/limpet-games/limpet/client"
+	"github.com/limpet-games/limpet/internal/node/datadir"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
-	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/test/support/wait"
 )
 
 func TestBadBuildsLeaveTheOldOnePlaying(t *testing.T) {

@@ -10,10 +10,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/limpet-games/limpet/internal/backup/offsite"
-	"github.com/limpet-games/limpet/internal/backup/remote"
+	"github.com/limpet-games/limpet/internal/node/datadir"
 	"github.com/limpet-games/limpet/internal/node/flags"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/ops/backup/offsite"
+	"github.com/limpet-games/limpet/internal/ops/backup/remote"
 )
 
 // fileFlags are the settings of serve and its children that name a file, beside auth-keys.

@@ -15,13 +15,13 @@ import (
 	"testing/fstest"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/backup/bucket"
-	"github.com/limpet-games/limpet/internal/backup/offsite"
-	"github.com/limpet-games/limpet/internal/backup/recovery"
-	"github.com/limpet-games/limpet/internal/backup/remote"
-	"github.com/limpet-games/limpet/internal/cli"
+	"github.com/limpet-games/limpet/internal/node/datadir"
 	"github.com/limpet-games/limpet/internal/node/flags"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/ops/backup/bucket"
+	"github.com/limpet-games/limpet/internal/ops/backup/offsite"
+	"github.com/limpet-games/limpet/internal/ops/backup/recovery"
+	"github.com/limpet-games/limpet/internal/ops/backup/remote"
+	"github.com/limpet-games/limpet/internal/program/cli"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 )
 

@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/limpet-games/limpet/internal/sys/atomicfile"
+	"github.com/limpet-games/limpet/internal/base/sys/atomicfile"
 )
 
 // The reserve is a file that holds disk space for a start on a full disk, so that the rooms which the last run could

@@ -13,13 +13,13 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/backup"
-	"github.com/limpet-games/limpet/internal/backup/offsite"
-	"github.com/limpet-games/limpet/internal/backup/recovery"
-	"github.com/limpet-games/limpet/internal/cli"
 	"github.com/limpet-games/limpet/internal/node/daemon"
+	"github.com/limpet-games/limpet/internal/node/datadir"
 	"github.com/limpet-games/limpet/internal/node/flags"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/ops/backup"
+	"github.com/limpet-games/limpet/internal/ops/backup/offsite"
+	"github.com/limpet-games/limpet/internal/ops/backup/recovery"
+	"github.com/limpet-games/limpet/internal/program/cli"
 )
 
 const restoreHelp = `Brings back what this server's store has lost. It compares the store and the newest backup room by room, and the later state wins. Hosts on Redis can keep running; the embedded store needs a stopped game. On a machine where the game is not installed, it also restores the secrets and the settings, of one server or of a cluster.

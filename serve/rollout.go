@@ -7,8 +7,8 @@ import (
 	"io"
 	"slices"
 
+	"github.com/limpet-games/limpet/internal/base/sys/version"
 	"github.com/limpet-games/limpet/internal/ops/rollout"
-	"github.com/limpet-games/limpet/internal/sys/version"
 )
 
 // reload checks a new executable, restarts the hosts in place with it, and then serves its pages. If a host fails, they

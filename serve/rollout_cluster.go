@@ -10,10 +10,10 @@ import (
 	"os/exec"
 	"path/filepath"
 
-	"github.com/limpet-games/limpet/internal/cli"
+	"github.com/limpet-games/limpet/internal/base/sys/atomicfile"
+	"github.com/limpet-games/limpet/internal/base/sys/textfile"
 	"github.com/limpet-games/limpet/internal/ops/rollout"
-	"github.com/limpet-games/limpet/internal/sys/atomicfile"
-	"github.com/limpet-games/limpet/internal/sys/textfile"
+	"github.com/limpet-games/limpet/internal/program/cli"
 )
 
 // rolloutInCluster deploys this executable, or the one that the order names, to the cluster that install has made this machine a

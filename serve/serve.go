@@ -11,10 +11,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/limpet-games/limpet/internal/cli"
-	"github.com/limpet-games/limpet/internal/roomd"
-	"github.com/limpet-games/limpet/internal/sys/installation"
-	"github.com/limpet-games/limpet/internal/sys/version"
+	"github.com/limpet-games/limpet/internal/base/sys/installation"
+	"github.com/limpet-games/limpet/internal/base/sys/version"
+	"github.com/limpet-games/limpet/internal/program/cli"
+	"github.com/limpet-games/limpet/internal/program/roomd"
 )
 
 // Game describes what limpet build has put into an executable.

@@ -14,11 +14,11 @@ import (
 	"testing"
 
 	"github.com/limpet-games/limpet/client"
+	"github.com/limpet-games/limpet/internal/node/datadir"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
-	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/test/support/wait"
 )
 
 // TestLifeOfAServer follows a game from its first start to a restore on another machine.

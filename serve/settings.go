@@ -13,12 +13,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/backup/offsite"
-	"github.com/limpet-games/limpet/internal/cli"
-	"github.com/limpet-games/limpet/internal/gatewayd"
 	"github.com/limpet-games/limpet/internal/node/daemon"
+	"github.com/limpet-games/limpet/internal/node/datadir"
 	"github.com/limpet-games/limpet/internal/node/flags"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/ops/backup/offsite"
+	"github.com/limpet-games/limpet/internal/program/cli"
+	"github.com/limpet-games/limpet/internal/program/gatewayd"
 )
 
 // settings are the flags of serve and install. The children get them as environment variables, which a process

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/limpet-games/limpet/internal/node/daemon"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/node/datadir"
 )
 
 // memoryOf returns the memory limit in an environment, in MiB.

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/backup/remote"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
-	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/internal/node/datadir"
+	"github.com/limpet-games/limpet/internal/ops/backup/remote"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
+	"github.com/limpet-games/limpet/test/support/wait"
 )
 
 func TestSlipsAreReported(t *testing.T) {

@@ -10,13 +10,13 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
+	"github.com/limpet-games/limpet/internal/base/sys/version"
 	"github.com/limpet-games/limpet/internal/node/daemon"
+	"github.com/limpet-games/limpet/internal/node/datadir"
 	"github.com/limpet-games/limpet/internal/ops/judge"
 	"github.com/limpet-games/limpet/internal/ops/rehearsal"
 	"github.com/limpet-games/limpet/internal/ops/rollout"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
-	"github.com/limpet-games/limpet/internal/sys/retry"
-	"github.com/limpet-games/limpet/internal/sys/version"
 	"github.com/limpet-games/limpet/snapshot/redisstore"
 )
 

@@ -11,10 +11,10 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/limpet-games/limpet/internal/backup/offsite"
+	"github.com/limpet-games/limpet/internal/node/datadir"
+	"github.com/limpet-games/limpet/internal/node/supervisor"
 	"github.com/limpet-games/limpet/internal/ops/alert"
-	"github.com/limpet-games/limpet/internal/supervisor"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/ops/backup/offsite"
 )
 
 // startFailedFile is the marker of an [alert.StartReporter].

@@ -10,11 +10,11 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/limpet-games/limpet/internal/backup/offsite"
-	"github.com/limpet-games/limpet/internal/backup/recovery"
-	"github.com/limpet-games/limpet/internal/cluster/certs"
+	"github.com/limpet-games/limpet/internal/base/cluster/certs"
 	"github.com/limpet-games/limpet/internal/node/daemon"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/node/datadir"
+	"github.com/limpet-games/limpet/internal/ops/backup/offsite"
+	"github.com/limpet-games/limpet/internal/ops/backup/recovery"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/redisstore"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"

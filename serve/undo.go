@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/limpet-games/limpet/internal/node/datadir"
 	"github.com/limpet-games/limpet/internal/ops/rollout"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 )
 
 // undo returns to the previous build. Afterwards there is none, so that a second undo does not bring the bad build back.

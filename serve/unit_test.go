@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/cli"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/program/cli"
 )
 
 func parsed(t *testing.T, args ...string) *settings {

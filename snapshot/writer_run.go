@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/fault"
-	"github.com/limpet-games/limpet/internal/sys/stack"
+	"github.com/limpet-games/limpet/internal/base/sys/fault"
+	"github.com/limpet-games/limpet/internal/base/sys/stack"
 )
 
 // Run sends submitted saves until ctx is done. It then waits for the calls in flight, for at most Timeout, fails the

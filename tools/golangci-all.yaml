@@ -14,7 +14,7 @@ linters:
     rules:
       - { path: '\.go$', linters: [errcheck, ineffassign] }
       - { linters: [staticcheck], text: ^(QF|ST1023) }
-      - { path: ^internal/state/schema/json_test\.go$, text: ^SA5008 } # tests malformed tags
+      - { path: ^internal/base/state/schema/json_test\.go$, text: ^SA5008 } # tests malformed tags
 
 issues:
   max-issues-per-linter: 0

@@ -1,4 +1,4 @@
-# Builds a release from a tag, and publishes its files on GitHub. The package comment of internal/sys/version has the steps before that.
+# Builds a release from a tag, and publishes its files on GitHub. The package comment of internal/base/sys/version has the steps before that.
 # This workflow has not run yet.
 name: release
 

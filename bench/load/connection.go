@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/socket"
+	"github.com/limpet-games/limpet/internal/base/sys/socket"
 )
 
 // connect begins a client's connection, which greets once it can be written to.

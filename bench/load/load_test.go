@@ -12,7 +12,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/limpet-games/limpet/bench/state"
-	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/test/support/wait"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

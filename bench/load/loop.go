@@ -14,7 +14,7 @@ import (
 	"unsafe"
 
 	"github.com/limpet-games/limpet/bench/state"
-	"github.com/limpet-games/limpet/internal/sys/socket"
+	"github.com/limpet-games/limpet/internal/base/sys/socket"
 )
 
 // pingEvery keeps silent connections open.

@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/limpet-games/limpet/internal/sys/socket"
+	"github.com/limpet-games/limpet/internal/base/sys/socket"
 )
 
 // handshakes are the TLS handshakes of connections that are being made. Each has

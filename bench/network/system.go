@@ -13,7 +13,7 @@ import (
 	"syscall"
 
 	"github.com/limpet-games/limpet/bench/system"
-	"github.com/limpet-games/limpet/internal/supervisor"
+	"github.com/limpet-games/limpet/internal/node/supervisor"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 	"github.com/limpet-games/limpet/test/harness/relay"
 )

@@ -13,7 +13,7 @@ import (
 	"runtime"
 
 	"github.com/limpet-games/limpet/bench/system"
-	"github.com/limpet-games/limpet/internal/state/statesync"
+	"github.com/limpet-games/limpet/internal/base/state/statesync"
 	"github.com/limpet-games/limpet/rooms"
 )
 

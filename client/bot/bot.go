@@ -31,7 +31,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/botproto"
+	"github.com/limpet-games/limpet/internal/base/botproto"
 	"github.com/limpet-games/limpet/rooms"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/client"
-	"github.com/limpet-games/limpet/internal/botproto"
+	"github.com/limpet-games/limpet/internal/base/botproto"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -12,9 +12,9 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"github.com/limpet-games/limpet/internal/botproto"
-	"github.com/limpet-games/limpet/internal/reason"
-	"github.com/limpet-games/limpet/internal/testkit/localnet"
+	"github.com/limpet-games/limpet/internal/base/botproto"
+	"github.com/limpet-games/limpet/internal/base/reason"
+	"github.com/limpet-games/limpet/test/support/localnet"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/client/bot/internal/meter"
-	"github.com/limpet-games/limpet/internal/botproto"
-	"github.com/limpet-games/limpet/internal/testkit/methods"
+	"github.com/limpet-games/limpet/internal/base/botproto"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 const ms = time.Millisecond

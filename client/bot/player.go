@@ -12,7 +12,7 @@ import (
 
 	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/client/bot/internal/meter"
-	"github.com/limpet-games/limpet/internal/reason"
+	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 )

@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/client"
-	"github.com/limpet-games/limpet/internal/botproto"
-	"github.com/limpet-games/limpet/internal/clientversion"
-	"github.com/limpet-games/limpet/internal/state/statesync"
-	"github.com/limpet-games/limpet/internal/sys/retry"
-	"github.com/limpet-games/limpet/internal/sys/version"
+	"github.com/limpet-games/limpet/internal/base/botproto"
+	"github.com/limpet-games/limpet/internal/base/clientversion"
+	"github.com/limpet-games/limpet/internal/base/state/statesync"
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
+	"github.com/limpet-games/limpet/internal/base/sys/version"
 )
 
 // squad runs all bots of a program.

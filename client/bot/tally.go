@@ -16,9 +16,9 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 
 	"github.com/limpet-games/limpet/client/bot/internal/meter"
-	"github.com/limpet-games/limpet/internal/botproto"
-	"github.com/limpet-games/limpet/internal/reason"
-	"github.com/limpet-games/limpet/internal/sys/process"
+	"github.com/limpet-games/limpet/internal/base/botproto"
+	"github.com/limpet-games/limpet/internal/base/reason"
+	"github.com/limpet-games/limpet/internal/base/sys/process"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -4,7 +4,7 @@ package main
 import (
 	"os"
 
-	"github.com/limpet-games/limpet/internal/gatewayd"
+	"github.com/limpet-games/limpet/internal/program/gatewayd"
 )
 
 func main() { os.Exit(gatewayd.Run(os.Args[1:])) }

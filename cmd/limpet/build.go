@@ -10,10 +10,10 @@ import (
 
 	"github.com/limpet-games/limpet/cmd/limpet/internal/build"
 	"github.com/limpet-games/limpet/cmd/limpet/internal/bundle"
-	"github.com/limpet-games/limpet/internal/cli"
+	"github.com/limpet-games/limpet/internal/base/sys/display"
 	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/node/flags"
-	"github.com/limpet-games/limpet/internal/sys/display"
+	"github.com/limpet-games/limpet/internal/program/cli"
 )
 
 func runBuild(ctx context.Context, args []string, s cli.Streams) int {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/cli"
+	"github.com/limpet-games/limpet/internal/program/cli"
 )
 
 // runAsLimpet, in the environment, makes the test binary act as limpet.

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/cli"
 	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/node/flags"
+	"github.com/limpet-games/limpet/internal/program/cli"
 )
 
 var update = flag.Bool("update", false, "write the programs' help into docs/reference")
@@ -210,7 +210,7 @@ func TestOperationsTableHasAllEndpoints(t *testing.T) {
 		has[m[1]] = true
 	}
 	found := 0
-	for _, dir := range []string{"internal/ops/admin", "internal/node/daemon", "internal/node/opshttp", "internal/gatewayd", "rooms/host"} {
+	for _, dir := range []string{"internal/ops/admin", "internal/node/daemon", "internal/node/opshttp", "internal/program/gatewayd", "rooms/host"} {
 		files, err := filepath.Glob(filepath.Join(root, dir, "*.go"))
 		if err != nil {
 			t.Fatal(err)

@@ -8,8 +8,8 @@ import (
 	"github.com/limpet-games/limpet/games/cards"
 	"github.com/limpet-games/limpet/games/chat"
 	"github.com/limpet-games/limpet/games/lantern"
-	"github.com/limpet-games/limpet/internal/cli"
-	"github.com/limpet-games/limpet/internal/gatewayd"
+	"github.com/limpet-games/limpet/internal/program/cli"
+	"github.com/limpet-games/limpet/internal/program/gatewayd"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/host"
 )

@@ -17,10 +17,10 @@ import (
 	"github.com/limpet-games/limpet/cmd/limpet/internal/latency"
 	"github.com/limpet-games/limpet/gateway"
 	"github.com/limpet-games/limpet/gateway/auth"
-	"github.com/limpet-games/limpet/internal/cli"
+	"github.com/limpet-games/limpet/internal/base/sys/process"
 	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/node/flags"
-	"github.com/limpet-games/limpet/internal/sys/process"
+	"github.com/limpet-games/limpet/internal/program/cli"
 )
 
 func runDev(ctx context.Context, args []string, s cli.Streams) int {

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/cli"
 	"github.com/limpet-games/limpet/internal/node/flags"
+	"github.com/limpet-games/limpet/internal/program/cli"
 )
 
 func TestHelpListsCommandsInGroups(t *testing.T) {

@@ -19,11 +19,11 @@ import (
 
 	"github.com/limpet-games/limpet/cmd/limpet/internal/dev"
 	"github.com/limpet-games/limpet/cmd/limpet/internal/load"
-	"github.com/limpet-games/limpet/internal/botproto"
-	"github.com/limpet-games/limpet/internal/cli"
+	"github.com/limpet-games/limpet/internal/base/botproto"
+	"github.com/limpet-games/limpet/internal/base/sys/process"
 	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/node/flags"
-	"github.com/limpet-games/limpet/internal/sys/process"
+	"github.com/limpet-games/limpet/internal/program/cli"
 	"github.com/limpet-games/limpet/wire"
 )
 

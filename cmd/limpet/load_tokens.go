@@ -13,10 +13,10 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/limpet-games/limpet/gateway/auth"
-	"github.com/limpet-games/limpet/internal/botproto"
-	"github.com/limpet-games/limpet/internal/cli"
+	"github.com/limpet-games/limpet/internal/base/botproto"
+	"github.com/limpet-games/limpet/internal/base/sys/textfile"
 	"github.com/limpet-games/limpet/internal/node/flags"
-	"github.com/limpet-games/limpet/internal/sys/textfile"
+	"github.com/limpet-games/limpet/internal/program/cli"
 )
 
 // tokenFlags select the tokens with which bots authenticate.

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/limpet-games/limpet/cmd/limpet/internal/dev"
-	"github.com/limpet-games/limpet/internal/cli"
-	"github.com/limpet-games/limpet/internal/sys/version"
+	"github.com/limpet-games/limpet/internal/base/sys/version"
+	"github.com/limpet-games/limpet/internal/program/cli"
 )
 
 func main() { os.Exit(run(os.Args[1:], cli.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr})) }

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/cli"
 	"github.com/limpet-games/limpet/internal/node/flags"
+	"github.com/limpet-games/limpet/internal/program/cli"
 )
 
 func TestMain(m *testing.M) {

@@ -13,9 +13,9 @@ import (
 
 	"github.com/limpet-games/limpet/cmd/limpet/internal/starter"
 	"github.com/limpet-games/limpet/cmd/limpet/internal/typescript"
-	"github.com/limpet-games/limpet/internal/cli"
+	"github.com/limpet-games/limpet/internal/base/state/schema"
 	"github.com/limpet-games/limpet/internal/node/flags"
-	"github.com/limpet-games/limpet/internal/state/schema"
+	"github.com/limpet-games/limpet/internal/program/cli"
 	"github.com/limpet-games/limpet/rooms/host"
 )
 

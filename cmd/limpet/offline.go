@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/limpet-games/limpet/cmd/limpet/internal/dev"
-	"github.com/limpet-games/limpet/internal/cli"
 	"github.com/limpet-games/limpet/internal/node/flags"
+	"github.com/limpet-games/limpet/internal/program/cli"
 	"github.com/limpet-games/limpet/rooms/host"
 )
 

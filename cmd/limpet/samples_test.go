@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/limpet-games/limpet/cmd/limpet/internal/typescript"
-	"github.com/limpet-games/limpet/internal/state/schema"
+	"github.com/limpet-games/limpet/internal/base/state/schema"
 	"github.com/limpet-games/limpet/rooms/host"
 )
 

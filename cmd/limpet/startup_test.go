@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/cli"
+	"github.com/limpet-games/limpet/internal/program/cli"
 )
 
 // TestDangerousSettingsAreRefused starts the programs in ways that would open

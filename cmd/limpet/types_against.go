@@ -11,9 +11,9 @@ import (
 
 	"github.com/limpet-games/limpet/cmd/limpet/internal/dev"
 	"github.com/limpet-games/limpet/cmd/limpet/internal/typescript"
-	"github.com/limpet-games/limpet/internal/cli"
-	"github.com/limpet-games/limpet/internal/state/schema"
-	"github.com/limpet-games/limpet/internal/sys/textfile"
+	"github.com/limpet-games/limpet/internal/base/state/schema"
+	"github.com/limpet-games/limpet/internal/base/sys/textfile"
+	"github.com/limpet-games/limpet/internal/program/cli"
 )
 
 // compareTypes prints the changes in a game that break the clients of a shipped version, and returns an error if there are any.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/limpet-games/limpet/cmd/limpet/internal/dev"
 	"github.com/limpet-games/limpet/cmd/limpet/internal/typescript"
-	"github.com/limpet-games/limpet/internal/cli"
 	"github.com/limpet-games/limpet/internal/node/flags"
+	"github.com/limpet-games/limpet/internal/program/cli"
 )
 
 // typesFile is the default output file.

@@ -11,9 +11,9 @@ import (
 	"github.com/limpet-games/limpet/cmd/limpet/internal/dev"
 	"github.com/limpet-games/limpet/cmd/limpet/internal/typescript"
 	"github.com/limpet-games/limpet/cmd/limpet/internal/vet"
-	"github.com/limpet-games/limpet/internal/cli"
+	"github.com/limpet-games/limpet/internal/base/state/schema"
 	"github.com/limpet-games/limpet/internal/node/flags"
-	"github.com/limpet-games/limpet/internal/state/schema"
+	"github.com/limpet-games/limpet/internal/program/cli"
 )
 
 func runVet(ctx context.Context, args []string, s cli.Streams) int {

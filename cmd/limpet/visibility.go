@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/limpet-games/limpet/cmd/limpet/internal/dev"
-	"github.com/limpet-games/limpet/internal/cli"
-	"github.com/limpet-games/limpet/internal/state/schema"
+	"github.com/limpet-games/limpet/internal/base/state/schema"
+	"github.com/limpet-games/limpet/internal/program/cli"
 )
 
 // checkTags returns an error if a field in the game's source is not shared as its type suggests.

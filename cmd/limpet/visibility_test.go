@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/cli"
-	"github.com/limpet-games/limpet/internal/state/schema"
+	"github.com/limpet-games/limpet/internal/base/state/schema"
+	"github.com/limpet-games/limpet/internal/program/cli"
 )
 
 func TestCheckVisibility(t *testing.T) {

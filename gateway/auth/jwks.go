@@ -15,7 +15,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/golang-jwt/jwt/v5"
 
-	"github.com/limpet-games/limpet/internal/sys/textfile"
+	"github.com/limpet-games/limpet/internal/base/sys/textfile"
 )
 
 // jwk is a public key of a JSON Web Key Set (RFC 7517, RFC 8037).

@@ -1,4 +1,4 @@
-// Package image makes a release's container image and license notices. It runs internal/ship/pack, so both are made by
+// Package image makes a release's container image and license notices. It runs internal/program/ship/pack, so both are made by
 // the same code as those of limpet build.
 package image
 
@@ -49,14 +49,14 @@ func (i Image) Write(w io.Writer) error {
 	if err != nil {
 		return err
 	}
-	cmd := exec.Command("go", "run", "./internal/ship/pack", "image")
+	cmd := exec.Command("go", "run", "./internal/program/ship/pack", "image")
 	cmd.Dir, cmd.Stdin, cmd.Stdout, cmd.Stderr = i.Sources, bytes.NewReader(description), w, os.Stderr
 	return cmd.Run()
 }
 
 // Notices returns the notices of packages in the repository, as they are built for a platform.
 func Notices(sources, system, arch string, packages ...string) ([]byte, error) {
-	cmd := exec.Command("go", append([]string{"run", "./internal/ship/pack", "notices", system + "/" + arch}, packages...)...)
+	cmd := exec.Command("go", append([]string{"run", "./internal/program/ship/pack", "notices", system + "/" + arch}, packages...)...)
 	cmd.Dir, cmd.Stderr = sources, os.Stderr
 	return cmd.Output()
 }

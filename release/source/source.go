@@ -77,13 +77,13 @@ func (r Release) tagged() error {
 
 // numberOf reads the number of the release from its one place.
 func numberOf(dir string) (string, error) {
-	text, err := os.ReadFile(filepath.Join(dir, "internal/sys/version/version.go"))
+	text, err := os.ReadFile(filepath.Join(dir, "internal/base/sys/version/version.go"))
 	if err != nil {
 		return "", err
 	}
 	found := regexp.MustCompile(`const Limpet = "(\d+\.\d+\.\d+)"`).FindSubmatch(text)
 	if found == nil {
-		return "", errors.New("internal/sys/version: no number found")
+		return "", errors.New("internal/base/sys/version: no number found")
 	}
 	return string(found[1]), nil
 }

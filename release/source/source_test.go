@@ -17,7 +17,7 @@ func repository(t *testing.T, day string) (dir string, git func(args ...string))
 			t.Fatal(err)
 		}
 	}
-	write(t, dir, "internal/sys/version/version.go", `package version; const Limpet = "1.2.3"`)
+	write(t, dir, "internal/base/sys/version/version.go", `package version; const Limpet = "1.2.3"`)
 	write(t, dir, "CHANGELOG.md", "# Changelog\n\n## 1.2.3, "+day+"\n")
 	git("init", "--quiet")
 	git("add", ".")

@@ -1,6 +1,6 @@
 package accounts
 
-// The routes are tested on a cluster: in internal/site/routes, test/sim and web/test/accounts.mjs.
+// The routes are tested on a cluster: in internal/program/site/routes, test/sim and web/test/accounts.mjs.
 
 import (
 	"crypto/ed25519"

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/oauth2"
 
-	"github.com/limpet-games/limpet/internal/site/guestcookie"
+	"github.com/limpet-games/limpet/internal/program/site/guestcookie"
 	"github.com/limpet-games/limpet/wire"
 )
 

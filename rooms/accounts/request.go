@@ -10,7 +10,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/ops/guest"
 	"github.com/limpet-games/limpet/internal/ops/signin"
-	"github.com/limpet-games/limpet/internal/site/routes"
+	"github.com/limpet-games/limpet/internal/program/site/routes"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/host"
 )

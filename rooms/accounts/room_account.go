@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/sys/recent"
 	"github.com/limpet-games/limpet/internal/ops/signin"
-	"github.com/limpet-games/limpet/internal/sys/recent"
 	"github.com/limpet-games/limpet/rooms"
 )
 

@@ -9,9 +9,9 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/query"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/balance"
-	"github.com/limpet-games/limpet/rooms/internal/drain"
 	"github.com/limpet-games/limpet/rooms/internal/engine"
+	"github.com/limpet-games/limpet/rooms/internal/engine/balance"
+	"github.com/limpet-games/limpet/rooms/internal/engine/drain"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/state/schema"
+	"github.com/limpet-games/limpet/internal/base/state/schema"
 	"github.com/limpet-games/limpet/rooms"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/ops/alert"
-	"github.com/limpet-games/limpet/internal/site/routes"
+	"github.com/limpet-games/limpet/internal/program/site/routes"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/engine"
 )

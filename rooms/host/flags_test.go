@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 func TestHostLabels(t *testing.T) {

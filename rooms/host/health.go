@@ -8,7 +8,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/health"
-	"github.com/limpet-games/limpet/internal/site/routes"
+	"github.com/limpet-games/limpet/internal/program/site/routes"
 	"github.com/limpet-games/limpet/rooms/internal/engine"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/redisstore"

@@ -10,12 +10,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/sys/quiet"
 	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/ops/signin"
 	"github.com/limpet-games/limpet/internal/ops/ticket"
-	"github.com/limpet-games/limpet/internal/site/routes"
-	"github.com/limpet-games/limpet/internal/sys/quiet"
-	"github.com/limpet-games/limpet/rooms/internal/admit"
+	"github.com/limpet-games/limpet/internal/program/site/routes"
+	"github.com/limpet-games/limpet/rooms/internal/actor/admit"
 	"github.com/limpet-games/limpet/rooms/internal/engine"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/rooms/internal/drain"
+	"github.com/limpet-games/limpet/rooms/internal/engine/drain"
 )
 
 // isolatedCommands executes commands on a host with isolated kinds, whose processes drain with it. Other commands apply

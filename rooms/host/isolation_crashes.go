@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/node/isolate"
+	"github.com/limpet-games/limpet/internal/base/isolate"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/engine"
 	"github.com/limpet-games/limpet/snapshot"

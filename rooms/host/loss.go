@@ -7,14 +7,14 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/roomd"
-	"github.com/limpet-games/limpet/internal/storeloss"
-	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/internal/program/roomd"
 	"github.com/limpet-games/limpet/rooms/internal/engine"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
+	"github.com/limpet-games/limpet/snapshot/storeloss"
 )
 
 // newestBackup returns engine.Config.NewestBackup: that of the host's own bucket, or of the serve above it.

@@ -9,15 +9,15 @@ import (
 	"slices"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/state/loss"
+	"github.com/limpet-games/limpet/internal/base/sys/version"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/ops/rehearsal"
-	"github.com/limpet-games/limpet/internal/state/loss"
-	"github.com/limpet-games/limpet/internal/sys/version"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/copies"
-	"github.com/limpet-games/limpet/rooms/internal/rehearser"
-	"github.com/limpet-games/limpet/rooms/internal/reseal"
-	"github.com/limpet-games/limpet/rooms/internal/retention"
+	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
+	"github.com/limpet-games/limpet/rooms/internal/manage/rehearser"
+	"github.com/limpet-games/limpet/rooms/internal/manage/reseal"
+	"github.com/limpet-games/limpet/rooms/internal/manage/retention"
 	"github.com/limpet-games/limpet/snapshot"
 )
 

@@ -1,8 +1,8 @@
 package host
 
 import (
+	"github.com/limpet-games/limpet/internal/base/state/schema"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/state/schema"
 )
 
 // rejections lists what the next program rejects of the data that a kind's current clients and backends send, and what it

@@ -15,9 +15,9 @@ import (
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/copies"
 	"github.com/limpet-games/limpet/rooms/internal/engine"
-	"github.com/limpet-games/limpet/rooms/internal/rehearser"
+	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
+	"github.com/limpet-games/limpet/rooms/internal/manage/rehearser"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )

@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/cluster/certs"
+	"github.com/limpet-games/limpet/internal/base/cluster/certs"
+	"github.com/limpet-games/limpet/internal/base/sys/textfile"
 	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/node/flags"
-	"github.com/limpet-games/limpet/internal/sys/textfile"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/redisstore"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"

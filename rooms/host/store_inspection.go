@@ -8,9 +8,9 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
 	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/ops/health"
-	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/snapshot/redisstore"
 )
 

@@ -4,9 +4,9 @@ import (
 	"os"
 	"slices"
 
-	"github.com/limpet-games/limpet/internal/cluster/certs"
+	"github.com/limpet-games/limpet/internal/base/cluster/certs"
+	"github.com/limpet-games/limpet/internal/node/datadir"
 	"github.com/limpet-games/limpet/internal/node/flags"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/snapshot/redisstore"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/node/datadir"
 	"github.com/limpet-games/limpet/internal/node/flags"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/rooms"
 )
 

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/node/datadir"
 	"github.com/limpet-games/limpet/internal/node/flags"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 	"github.com/limpet-games/limpet/rooms"
 )
 

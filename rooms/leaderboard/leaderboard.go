@@ -26,7 +26,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/route"
+	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 )
 
 // Config describes a board. A zero field selects the default.

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/route"
+	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 )
 
 // reading runs the searches of some jobs outside the main room, whose state it does not share.

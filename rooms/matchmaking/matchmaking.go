@@ -23,7 +23,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/matching"
+	"github.com/limpet-games/limpet/internal/base/matching"
 	"github.com/limpet-games/limpet/rooms"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/matching"
+	"github.com/limpet-games/limpet/internal/base/matching"
 	"github.com/limpet-games/limpet/rooms"
 )
 

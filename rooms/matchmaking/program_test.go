@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/mistake"
+	"github.com/limpet-games/limpet/rooms/internal/kind/mistake"
 )
 
 func TestMatchMustTakeItsSettings(t *testing.T) {

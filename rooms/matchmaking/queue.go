@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/matching"
+	"github.com/limpet-games/limpet/internal/base/matching"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/route"
+	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/admit"
+	"github.com/limpet-games/limpet/rooms/internal/actor/admit"
 )
 
 // lookUp implements admit.LookupFunc. Lookups take no time.

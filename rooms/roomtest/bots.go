@@ -5,7 +5,7 @@ import (
 	"runtime/debug"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/botproto"
+	"github.com/limpet-games/limpet/internal/base/botproto"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
+	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // hunt is a game in which members add to one number, and whoever makes it 10 ends the round.

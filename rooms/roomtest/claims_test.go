@@ -4,9 +4,9 @@ import (
 	"encoding/json"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
+	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // club lets in whose token says that it has paid.

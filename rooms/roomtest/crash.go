@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/cluster/rollcall"
-	"github.com/limpet-games/limpet/internal/peer"
+	"github.com/limpet-games/limpet/internal/base/cluster/rollcall"
+	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/wire"
 )
 

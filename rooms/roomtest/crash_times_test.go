@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
+	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // stopwatch records each input and timer with its tick and its times. The input "arm" sets a timer.

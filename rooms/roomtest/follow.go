@@ -3,10 +3,10 @@ package roomtest
 import (
 	"slices"
 
-	"github.com/limpet-games/limpet/internal/peer"
+	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/maker"
-	"github.com/limpet-games/limpet/rooms/internal/transfer"
+	"github.com/limpet-games/limpet/rooms/internal/actor/maker"
+	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/maker"
-	"github.com/limpet-games/limpet/rooms/internal/mistake"
-	"github.com/limpet-games/limpet/rooms/internal/route"
+	"github.com/limpet-games/limpet/rooms/internal/actor/maker"
+	"github.com/limpet-games/limpet/rooms/internal/kind/mistake"
+	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 )
 
 // Game describes what [Fuzz] plays. Only Kinds is required.

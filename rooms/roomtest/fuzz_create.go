@@ -3,7 +3,7 @@ package roomtest
 import (
 	"encoding/json"
 
-	"github.com/limpet-games/limpet/rooms/internal/route"
+	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/route"
+	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 )
 
 // actions lists what random scripts do. Each script omits some of the optional ones, which finds more than one fixed mix.

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/textfile"
+	"github.com/limpet-games/limpet/internal/base/sys/textfile"
 )
 
 // script is a list of steps. One that does not apply is skipped, so any part of a script is a script.

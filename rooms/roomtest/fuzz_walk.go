@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"sync"
 
-	"github.com/limpet-games/limpet/internal/state/gotype"
+	"github.com/limpet-games/limpet/internal/base/state/gotype"
 	"github.com/limpet-games/limpet/rooms"
 )
 

@@ -1,6 +1,6 @@
 package roomtest
 
-import "github.com/limpet-games/limpet/internal/peer"
+import "github.com/limpet-games/limpet/internal/base/peer"
 
 // SendAhead is like Send, for state that precedes an event's messages. Players
 // read both only after the event, so the order does not matter here.

@@ -1,6 +1,6 @@
 package roomtest
 
-import "github.com/limpet-games/limpet/internal/peer"
+import "github.com/limpet-games/limpet/internal/base/peer"
 
 // Identity describes a player for [Room.TryJoinAs]. Any strings are valid.
 type Identity struct {

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
+	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // doorman records what it knows of all members whenever one joins.

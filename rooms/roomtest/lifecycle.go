@@ -10,7 +10,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/maker"
+	"github.com/limpet-games/limpet/rooms/internal/actor/maker"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/state/document"
-	"github.com/limpet-games/limpet/internal/sys/textfile"
+	"github.com/limpet-games/limpet/internal/base/state/document"
+	"github.com/limpet-games/limpet/internal/base/sys/textfile"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/wire"

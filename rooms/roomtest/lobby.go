@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/maker"
+	"github.com/limpet-games/limpet/rooms/internal/actor/maker"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -2,8 +2,8 @@ package roomtest
 
 import (
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/maker"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
-	"github.com/limpet-games/limpet/rooms/internal/maker"
 	"github.com/limpet-games/limpet/wire"
 )
 

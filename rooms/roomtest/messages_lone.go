@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
-	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -5,11 +5,11 @@ import (
 	"errors"
 
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/admit"
+	"github.com/limpet-games/limpet/rooms/internal/actor/admit"
+	"github.com/limpet-games/limpet/rooms/internal/actor/task"
+	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
+	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
-	"github.com/limpet-games/limpet/rooms/internal/route"
-	"github.com/limpet-games/limpet/rooms/internal/task"
-	"github.com/limpet-games/limpet/rooms/internal/transfer"
 )
 
 // outside implements actor.Outside for one instance of a room. Work that involves

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/route"
+	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 )
 
 // payload encodes v: a []byte or string as is, nil as no data, and any other

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/peer"
+	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/route"
+	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 	"github.com/limpet-games/limpet/wire"
 )
 

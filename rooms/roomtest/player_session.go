@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/peer"
-	"github.com/limpet-games/limpet/rooms/internal/backlog"
+	"github.com/limpet-games/limpet/internal/base/peer"
+	"github.com/limpet-games/limpet/rooms/internal/actor/backlog"
 	"github.com/limpet-games/limpet/wire"
 )
 

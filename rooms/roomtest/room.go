@@ -39,8 +39,8 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/maker"
-	"github.com/limpet-games/limpet/rooms/internal/mistake"
+	"github.com/limpet-games/limpet/rooms/internal/actor/maker"
+	"github.com/limpet-games/limpet/rooms/internal/kind/mistake"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -3,9 +3,9 @@ package roomtest_test
 import (
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
+	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // chairs says who sits where.

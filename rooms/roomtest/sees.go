@@ -3,7 +3,7 @@ package roomtest
 import (
 	"time"
 
-	"github.com/limpet-games/limpet/internal/state/statesync"
+	"github.com/limpet-games/limpet/internal/base/state/statesync"
 	"github.com/limpet-games/limpet/wire"
 )
 

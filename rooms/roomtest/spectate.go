@@ -1,7 +1,7 @@
 package roomtest
 
 import (
-	"github.com/limpet-games/limpet/internal/peer"
+	"github.com/limpet-games/limpet/internal/base/peer"
 )
 
 // Spectate adds a spectator; see [rooms.Kind.MaxSpectators]. It receives messages

@@ -4,7 +4,7 @@ import (
 	"reflect"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/codec"
+	"github.com/limpet-games/limpet/rooms/internal/save/codec"
 )
 
 // encodedState is a handler's state at one moment, as a checkpoint would hold it.

@@ -6,7 +6,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/limpet-games/limpet/rooms/internal/codec"
+	"github.com/limpet-games/limpet/rooms/internal/save/codec"
 )
 
 // change is a difference between two states.

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // tally is a small kind: members add numbers, everybody hears the sum.

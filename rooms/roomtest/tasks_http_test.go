@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // poster posts each input, and notes what comes of it.

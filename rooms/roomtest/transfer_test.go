@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
+	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // port is a room whose members carry cargo. Its inputs and join data are commands.

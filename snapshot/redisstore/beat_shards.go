@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/shard"
 	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/snapshot/shard"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/limpet-games/limpet/internal/storedump"
+	"github.com/limpet-games/limpet/snapshot/storedump"
 )
 
 const (

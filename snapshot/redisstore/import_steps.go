@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/storedump"
 	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/snapshot/storedump"
 )
 
 // This file translates records into the layout that layout.go describes. Every command has one key, so it works on a

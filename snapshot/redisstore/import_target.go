@@ -11,7 +11,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/limpet-games/limpet/internal/storedump"
+	"github.com/limpet-games/limpet/snapshot/storedump"
 )
 
 // While an import is incomplete, a hash takes the place of the store ID. It makes every heartbeat fail, so that no host

@@ -16,11 +16,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/storedump"
-	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
+	"github.com/limpet-games/limpet/snapshot/storedump"
 	"github.com/limpet-games/limpet/snapshot/storetest"
+	"github.com/limpet-games/limpet/test/support/wait"
 	"github.com/limpet-games/limpet/wire"
 )
 

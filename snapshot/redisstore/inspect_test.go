@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/snapshot/storetest"
+	"github.com/limpet-games/limpet/test/support/wait"
 )
 
 func TestInspect(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
 )
 
 // A Cluster migrates a slot key by key. During the migration it serves single-key commands wherever the key is, but

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/test/support/wait"
 )
 
 func TestClientChecksOnlyAConnectionOnWhichSomethingHasArrived(t *testing.T) {

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/storetest"
+	"github.com/limpet-games/limpet/test/support/wait"
 )
 
 // startSaying starts a stand-in for a Redis that answers everything with one error.

@@ -8,10 +8,10 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 	"github.com/limpet-games/limpet/snapshot/storetest"
+	"github.com/limpet-games/limpet/test/support/wait"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/snapshot/storetest"
+	"github.com/limpet-games/limpet/test/support/wait"
 )
 
 // keyspace62 are commands that Redis 6.2 counts to keyspace alone, and later versions

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/limpet-games/limpet/internal/storedump"
+	"github.com/limpet-games/limpet/snapshot/storedump"
 )
 
 var _ storedump.Target = (*Mirror)(nil)

@@ -13,9 +13,9 @@ import (
 
 	sqlite3 "modernc.org/sqlite/lib"
 
-	"github.com/limpet-games/limpet/internal/storedump"
-	"github.com/limpet-games/limpet/internal/sys/atomicfile"
-	"github.com/limpet-games/limpet/internal/sys/logfile"
+	"github.com/limpet-games/limpet/internal/base/sys/atomicfile"
+	"github.com/limpet-games/limpet/internal/base/sys/logfile"
+	"github.com/limpet-games/limpet/snapshot/storedump"
 )
 
 // Backup writes the store in dir, as it is at one instant, to a new file that only its owner can read. Hosts may keep

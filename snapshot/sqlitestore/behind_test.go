@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/logfile"
+	"github.com/limpet-games/limpet/internal/base/sys/logfile"
 	"github.com/limpet-games/limpet/snapshot"
 )
 

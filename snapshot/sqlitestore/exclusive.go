@@ -9,8 +9,8 @@ import (
 
 	sqlite3 "modernc.org/sqlite/lib"
 
-	"github.com/limpet-games/limpet/internal/storedump"
-	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
+	"github.com/limpet-games/limpet/snapshot/storedump"
 )
 
 // ErrInUse means that another process has the store open. It is returned wrapped.

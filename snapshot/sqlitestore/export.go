@@ -11,9 +11,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/storedump"
-	"github.com/limpet-games/limpet/internal/sys/logfile"
+	"github.com/limpet-games/limpet/internal/base/sys/logfile"
 	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/snapshot/storedump"
 )
 
 // Export checks the store in dir and passes its contents to use, for a restore or a move to Redis. It does not change them. If

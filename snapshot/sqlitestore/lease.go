@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/storedump"
 	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/snapshot/storedump"
 )
 
 // TakeLease implements [snapshot.Store]. It also deletes the rows of leases that ended long ago.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/test/support/wait"
 	"github.com/limpet-games/limpet/wire"
 )
 

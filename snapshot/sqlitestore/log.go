@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/logfile"
+	"github.com/limpet-games/limpet/internal/base/sys/logfile"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/logfile"
+	"github.com/limpet-games/limpet/internal/base/sys/logfile"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )

@@ -16,11 +16,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/storedump"
-	"github.com/limpet-games/limpet/internal/sys/logfile"
-	"github.com/limpet-games/limpet/internal/testkit/simdisk"
-	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/internal/base/sys/logfile"
 	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/snapshot/storedump"
+	"github.com/limpet-games/limpet/test/support/simdisk"
+	"github.com/limpet-games/limpet/test/support/wait"
 	"github.com/limpet-games/limpet/wire"
 )
 

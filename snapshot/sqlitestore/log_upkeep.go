@@ -8,10 +8,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/fault"
-	"github.com/limpet-games/limpet/internal/sys/invariant"
-	"github.com/limpet-games/limpet/internal/sys/logfile"
-	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/internal/base/sys/fault"
+	"github.com/limpet-games/limpet/internal/base/sys/invariant"
+	"github.com/limpet-games/limpet/internal/base/sys/logfile"
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/limpet-games/limpet/internal/storedump"
+	"github.com/limpet-games/limpet/snapshot/storedump"
 )
 
 // Mirror is public only for backups and restores. It writes the parts of another store to a SQLite store that no

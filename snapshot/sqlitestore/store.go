@@ -52,9 +52,9 @@ import (
 
 	sqlite3 "modernc.org/sqlite/lib"
 
-	"github.com/limpet-games/limpet/internal/storedump"
-	"github.com/limpet-games/limpet/internal/sys/recent"
+	"github.com/limpet-games/limpet/internal/base/sys/recent"
 	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/snapshot/storedump"
 	"github.com/limpet-games/limpet/wire"
 )
 

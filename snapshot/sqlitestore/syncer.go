@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/logfile"
+	"github.com/limpet-games/limpet/internal/base/sys/logfile"
 )
 
 const (

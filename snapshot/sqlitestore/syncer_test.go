@@ -9,9 +9,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/storeloss"
-	"github.com/limpet-games/limpet/internal/testkit/simdisk"
 	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/snapshot/storeloss"
+	"github.com/limpet-games/limpet/test/support/simdisk"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/pace"
+	"github.com/limpet-games/limpet/internal/base/sys/pace"
 	"github.com/limpet-games/limpet/wire"
 )
 

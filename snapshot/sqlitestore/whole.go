@@ -10,9 +10,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/storedump"
-	"github.com/limpet-games/limpet/internal/storeloss"
-	"github.com/limpet-games/limpet/internal/sys/atomicfile"
+	"github.com/limpet-games/limpet/internal/base/sys/atomicfile"
+	"github.com/limpet-games/limpet/snapshot/storedump"
+	"github.com/limpet-games/limpet/snapshot/storeloss"
 )
 
 // A database that hosts use is not the whole store: its latest commits are in the write-ahead log. So the database itself says

@@ -12,8 +12,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/limpet-games/limpet/internal/testkit/memstore"
 	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/test/support/memstore"
 	"github.com/limpet-games/limpet/wire"
 )
 

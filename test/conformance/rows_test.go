@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/state/statesync"
+	"github.com/limpet-games/limpet/internal/base/state/statesync"
 )
 
 // histories has the successive states of lists. Each letter is a row, and a capital one must be reported as added.

@@ -62,7 +62,7 @@ func (s *suite) expand(t *testing.T, steps []object) (all []object) {
 // stateVectors turns the test vectors of the state format into scripts.
 func stateVectors(t *testing.T) (all []script) {
 	var vectors []script
-	readJSON(t, "../../internal/state/statesync/testdata/states.json", &vectors)
+	readJSON(t, "../../internal/base/state/statesync/testdata/states.json", &vectors)
 	for _, v := range vectors {
 		steps := []object{{"run": "joining"}, {"receive": "joined", "shares": true}}
 		for i, x := range v.Steps {

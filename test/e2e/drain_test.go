@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 	"github.com/limpet-games/limpet/test/harness/load"
 	"github.com/limpet-games/limpet/test/harness/stall"
 	"github.com/limpet-games/limpet/test/kinds/match"
+	"github.com/limpet-games/limpet/test/support/wait"
 )
 
 // crowd is a cluster under load.

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/socket"
+	"github.com/limpet-games/limpet/internal/base/sys/socket"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 )
 

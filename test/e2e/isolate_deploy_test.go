@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/test/harness/cluster"
+	"github.com/limpet-games/limpet/test/support/wait"
 )
 
 // TestDeployIsolatedKind rolls out hosts whose kind runs in processes of its

@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/test/harness/cluster"
+	"github.com/limpet-games/limpet/test/support/wait"
 )
 
 // The chart's startup probe asks /healthz, and must not restart a host that starts while its store hangs.

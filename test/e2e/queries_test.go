@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 	"github.com/limpet-games/limpet/test/harness/load"
 	"github.com/limpet-games/limpet/test/harness/stall"
 	"github.com/limpet-games/limpet/test/kinds/ledger"
+	"github.com/limpet-games/limpet/test/support/wait"
 )
 
 // record describes a room, by its host's own list and by its own book.

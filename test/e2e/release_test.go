@@ -17,9 +17,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 	"github.com/limpet-games/limpet/test/harness/load"
+	"github.com/limpet-games/limpet/test/support/wait"
 )
 
 // release is a tree of the repository, with programs that it has.

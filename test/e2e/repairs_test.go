@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/sys/version"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/sys/version"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 )
 

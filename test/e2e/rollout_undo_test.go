@@ -13,13 +13,13 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 	"github.com/limpet-games/limpet/test/kinds/regress"
+	"github.com/limpet-games/limpet/test/support/wait"
 )
 
 // TestCanaryAndUndo shows what takes real processes: that a host's health checks reveal a slow build, and that hosts return to a
-// build whose file is gone, also across crashes. The verdicts themselves are tested in internal/cli.
+// build whose file is gone, also across crashes. The verdicts themselves are tested in internal/program/cli.
 func TestCanaryAndUndo(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

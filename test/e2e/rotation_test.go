@@ -24,11 +24,11 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/limpet-games/limpet/client"
-	"github.com/limpet-games/limpet/internal/cluster/certs"
+	"github.com/limpet-games/limpet/internal/base/cluster/certs"
 	"github.com/limpet-games/limpet/internal/node/keyring"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/test/harness/cluster"
+	"github.com/limpet-games/limpet/test/support/wait"
 )
 
 // TestKeysChangeWhilePlaying changes every key that a cluster has, as

@@ -22,10 +22,10 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/client"
-	"github.com/limpet-games/limpet/internal/cluster/certs"
-	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/internal/base/cluster/certs"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 	"github.com/limpet-games/limpet/test/harness/pebble"
+	"github.com/limpet-games/limpet/test/support/wait"
 )
 
 // scoreSite is the program of docs/guides/pages-and-routes.md, with a page and a certificate.

@@ -21,13 +21,13 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/limpet-games/limpet/client"
-	"github.com/limpet-games/limpet/internal/sys/version"
-	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/internal/base/sys/version"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/redisstore"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 	"github.com/limpet-games/limpet/snapshot/storetest"
 	"github.com/limpet-games/limpet/test/harness/cluster"
+	"github.com/limpet-games/limpet/test/support/wait"
 	"github.com/limpet-games/limpet/wire"
 )
 

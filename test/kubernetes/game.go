@@ -13,9 +13,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/limpet-games/limpet/internal/backup/remote"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/ops/backup/remote"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 	"github.com/limpet-games/limpet/test/harness/world"
 )

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/client"
-	"github.com/limpet-games/limpet/internal/clientversion"
+	"github.com/limpet-games/limpet/internal/base/clientversion"
 	"github.com/limpet-games/limpet/internal/ops/guest"
 	"github.com/limpet-games/limpet/internal/ops/signin"
-	"github.com/limpet-games/limpet/internal/site/routes"
+	"github.com/limpet-games/limpet/internal/program/site/routes"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/accounts"
 	"github.com/limpet-games/limpet/rooms/host"

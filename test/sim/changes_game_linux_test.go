@@ -12,9 +12,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/host"
+	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // This file has the game of TestScriptedChanges. All of its data has the type Crate, which differs between builds.

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/fault"
+	"github.com/limpet-games/limpet/internal/base/sys/fault"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/test/kinds/coins"
 	"github.com/limpet-games/limpet/wire"

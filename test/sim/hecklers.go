@@ -11,8 +11,8 @@ import (
 
 	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/internal/ops/guest"
-	"github.com/limpet-games/limpet/internal/testkit/simnet"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/test/support/simnet"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -5,12 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 
+	"github.com/limpet-games/limpet/internal/base/reason"
+	"github.com/limpet-games/limpet/internal/base/sys/version"
 	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/node/undo"
-	"github.com/limpet-games/limpet/internal/reason"
-	"github.com/limpet-games/limpet/internal/roomd"
-	"github.com/limpet-games/limpet/internal/sys/version"
-	"github.com/limpet-games/limpet/internal/testkit/simnet"
+	"github.com/limpet-games/limpet/internal/program/roomd"
+	"github.com/limpet-games/limpet/test/support/simnet"
 )
 
 // machine is the operating system of a host's process.

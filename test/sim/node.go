@@ -16,16 +16,16 @@ import (
 	"github.com/hashicorp/memberlist"
 	"github.com/rs/zerolog"
 
-	"github.com/limpet-games/limpet/internal/cluster/link"
-	"github.com/limpet-games/limpet/internal/gatewayd"
+	"github.com/limpet-games/limpet/internal/base/cluster/link"
+	"github.com/limpet-games/limpet/internal/base/sys/pressure"
+	"github.com/limpet-games/limpet/internal/base/sys/version"
 	"github.com/limpet-games/limpet/internal/node/daemon"
-	"github.com/limpet-games/limpet/internal/roomd"
-	"github.com/limpet-games/limpet/internal/sys/pressure"
-	"github.com/limpet-games/limpet/internal/sys/version"
-	"github.com/limpet-games/limpet/internal/testkit/methods"
-	"github.com/limpet-games/limpet/internal/testkit/simnet"
+	"github.com/limpet-games/limpet/internal/program/gatewayd"
+	"github.com/limpet-games/limpet/internal/program/roomd"
 	"github.com/limpet-games/limpet/rooms"
 	_ "github.com/limpet-games/limpet/rooms/host" // sets roomd.Embed
+	"github.com/limpet-games/limpet/test/support/methods"
+	"github.com/limpet-games/limpet/test/support/simnet"
 )
 
 // Ports of every node.

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/client"
-	"github.com/limpet-games/limpet/internal/testkit/simnet"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/test/harness/load"
 	"github.com/limpet-games/limpet/test/kinds/ledger"
+	"github.com/limpet-games/limpet/test/support/simnet"
 )
 
 const (

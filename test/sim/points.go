@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/fault"
+	"github.com/limpet-games/limpet/internal/base/sys/fault"
 )
 
 // processLabel is the goroutine label that holds a process's index in simulation.processes.

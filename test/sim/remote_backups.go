@@ -9,12 +9,12 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/limpet-games/limpet/internal/backup/remote"
-	"github.com/limpet-games/limpet/internal/sys/retry"
-	"github.com/limpet-games/limpet/internal/testkit/membucket"
-	"github.com/limpet-games/limpet/internal/testkit/simdisk"
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
+	"github.com/limpet-games/limpet/internal/ops/backup/remote"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
+	"github.com/limpet-games/limpet/test/support/membucket"
+	"github.com/limpet-games/limpet/test/support/simdisk"
 )
 
 // remoteBackups backs the SQLite store up as serve does, to a bucket that is slow and fails, while the other workloads

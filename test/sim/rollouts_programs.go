@@ -7,9 +7,9 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/limpet-games/limpet/internal/base/sys/atomicfile"
+	"github.com/limpet-games/limpet/internal/base/sys/version"
 	"github.com/limpet-games/limpet/internal/node/undo"
-	"github.com/limpet-games/limpet/internal/sys/atomicfile"
-	"github.com/limpet-games/limpet/internal/sys/version"
 )
 
 // A release is a program that the operator of the workload rollouts ships. It is empty in other runs, and for gateways. It

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/site/routes"
+	"github.com/limpet-games/limpet/internal/program/site/routes"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/host"
 )

@@ -15,9 +15,9 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/client"
-	"github.com/limpet-games/limpet/internal/clientversion"
-	"github.com/limpet-games/limpet/internal/testkit/simnet"
+	"github.com/limpet-games/limpet/internal/base/clientversion"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/test/support/simnet"
 	"github.com/limpet-games/limpet/wire"
 )
 

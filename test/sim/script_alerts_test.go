@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/testkit/simdisk"
+	"github.com/limpet-games/limpet/test/support/simdisk"
 )
 
 // playWithPager starts the cluster and some players.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/fault"
+	"github.com/limpet-games/limpet/internal/base/sys/fault"
 )
 
 func runRepairs(t *testing.T, f func(s *script, w *operator)) {

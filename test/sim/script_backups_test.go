@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/backup/hosted"
-	"github.com/limpet-games/limpet/internal/backup/remote"
 	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/ops/backup/hosted"
+	"github.com/limpet-games/limpet/internal/ops/backup/remote"
 )
 
 // The host that makes the backups dies, hangs or stops, at the worst moments of a backup, while rooms pay each other.

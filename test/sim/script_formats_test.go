@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // mailroom logs what its handler gets. Its builds have other types M for all that rooms exchange, and for a part

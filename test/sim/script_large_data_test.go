@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/cluster/link"
+	"github.com/limpet-games/limpet/internal/base/cluster/link"
+	"github.com/limpet-games/limpet/internal/base/reason"
+	"github.com/limpet-games/limpet/internal/base/state/document"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/reason"
-	"github.com/limpet-games/limpet/internal/state/document"
 	"github.com/limpet-games/limpet/rooms"
 )
 

@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/client"
-	"github.com/limpet-games/limpet/internal/backup/merge"
-	"github.com/limpet-games/limpet/internal/storedump"
-	"github.com/limpet-games/limpet/internal/testkit/dumptest"
+	"github.com/limpet-games/limpet/internal/ops/backup/merge"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/snapshot/storedump"
+	"github.com/limpet-games/limpet/test/support/dumptest"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/version"
+	"github.com/limpet-games/limpet/internal/base/sys/version"
 )
 
 // A cluster goes through two releases under a player. A node that skips one never gets ready, and costs the others nothing.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/testkit/memstore"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/test/support/memstore"
 )
 
 // visitorBook is a room whose commands are names. It responds with all of them, and shows the last as a label.

@@ -19,7 +19,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/invariant"
+	"github.com/limpet-games/limpet/internal/base/sys/invariant"
 	"github.com/limpet-games/limpet/test/replay"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/limpet-games/limpet/internal/sys/fault"
-	"github.com/limpet-games/limpet/internal/sys/invariant"
+	"github.com/limpet-games/limpet/internal/base/sys/fault"
+	"github.com/limpet-games/limpet/internal/base/sys/invariant"
 	"github.com/limpet-games/limpet/test/replay"
 )
 
@@ -55,5 +55,5 @@ func simulate(t *testing.T, tr trial, f func(*testing.T, *simulation)) (trace st
 func preemptible(function string) bool {
 	name, ours := strings.CutPrefix(function, "github.com/limpet-games/limpet/")
 	isIn := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
-	return ours && !slices.ContainsFunc([]string{"test/", "internal/testkit/", "internal/ops/callstats."}, isIn)
+	return ours && !slices.ContainsFunc([]string{"test/", "internal/ops/callstats."}, isIn)
 }

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/testkit/simdisk"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
+	"github.com/limpet-games/limpet/test/support/simdisk"
 )
 
 // diskFaults are the faults that only runs on SQLite have.

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/testkit/memstore"
+	"github.com/limpet-games/limpet/test/support/memstore"
 )
 
 func (s *simulation) cutStore(r random) {

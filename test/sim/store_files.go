@@ -12,10 +12,10 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/limpet-games/limpet/internal/storedump"
-	"github.com/limpet-games/limpet/internal/testkit/simdisk"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
+	"github.com/limpet-games/limpet/snapshot/storedump"
+	"github.com/limpet-games/limpet/test/support/simdisk"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -10,9 +10,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/limpet-games/limpet/internal/testkit/simdisk"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
+	"github.com/limpet-games/limpet/test/support/simdisk"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/limpet-games/limpet/internal/testkit/simdisk"
 	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/test/support/simdisk"
 )
 
 // storeWrite is one attempt to write a checkpoint or a journal entry.

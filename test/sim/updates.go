@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/client"
-	"github.com/limpet-games/limpet/internal/clientversion"
+	"github.com/limpet-games/limpet/internal/base/clientversion"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 )

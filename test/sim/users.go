@@ -12,8 +12,8 @@ import (
 
 	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/internal/ops/guest"
-	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 

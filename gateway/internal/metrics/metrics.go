@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/limpet-games/limpet/internal/sys/metric"
+	"github.com/limpet-games/limpet/internal/base/sys/metric"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/timer"
+	"github.com/limpet-games/limpet/internal/base/sys/timer"
 )
 
 // Loop exists on Linux only.

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/recent"
+	"github.com/limpet-games/limpet/internal/base/sys/recent"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
 )
 
 const (

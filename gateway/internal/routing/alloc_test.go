@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/peer"
+	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -8,9 +8,9 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/gateway/internal/resumetoken"
 	"github.com/limpet-games/limpet/gateway/internal/socket"
-	"github.com/limpet-games/limpet/internal/cluster/history"
-	"github.com/limpet-games/limpet/internal/cluster/link"
-	"github.com/limpet-games/limpet/internal/peer"
+	"github.com/limpet-games/limpet/internal/base/cluster/history"
+	"github.com/limpet-games/limpet/internal/base/cluster/link"
+	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/wire"
 )
 

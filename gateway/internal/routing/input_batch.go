@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/gateway/internal/poll"
-	"github.com/limpet-games/limpet/internal/cluster/link"
-	"github.com/limpet-games/limpet/internal/peer"
-	"github.com/limpet-games/limpet/internal/sys/timer"
+	"github.com/limpet-games/limpet/internal/base/cluster/link"
+	"github.com/limpet-games/limpet/internal/base/peer"
+	"github.com/limpet-games/limpet/internal/base/sys/timer"
 )
 
 // Inputs for a room that has sent a peer.Deadline stay in the link's queue until shortly before the room's tick. Any

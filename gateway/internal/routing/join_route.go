@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/gateway/internal/socket"
-	"github.com/limpet-games/limpet/internal/cluster/link"
-	"github.com/limpet-games/limpet/internal/peer"
-	"github.com/limpet-games/limpet/internal/reason"
+	"github.com/limpet-games/limpet/internal/base/cluster/link"
+	"github.com/limpet-games/limpet/internal/base/peer"
+	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/wire"
 )
 

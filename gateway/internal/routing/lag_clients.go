@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/gateway/internal/socket"
-	"github.com/limpet-games/limpet/internal/cluster/history"
+	"github.com/limpet-games/limpet/internal/base/cluster/history"
 )
 
 // Round trips to clients are measured with WebSocket pings, which all clients answer. A ping shares the

@@ -21,10 +21,10 @@ import (
 	"github.com/limpet-games/limpet/gateway/internal/resumetoken"
 	"github.com/limpet-games/limpet/gateway/internal/rungroup"
 	"github.com/limpet-games/limpet/gateway/internal/socket"
-	"github.com/limpet-games/limpet/internal/cluster/history"
-	"github.com/limpet-games/limpet/internal/cluster/link"
-	"github.com/limpet-games/limpet/internal/peer"
-	sys "github.com/limpet-games/limpet/internal/sys/socket"
+	"github.com/limpet-games/limpet/internal/base/cluster/history"
+	"github.com/limpet-games/limpet/internal/base/cluster/link"
+	"github.com/limpet-games/limpet/internal/base/peer"
+	sys "github.com/limpet-games/limpet/internal/base/sys/socket"
 	"github.com/limpet-games/limpet/wire"
 )
 

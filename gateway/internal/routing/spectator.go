@@ -3,7 +3,7 @@ package routing
 import (
 	"errors"
 
-	"github.com/limpet-games/limpet/internal/peer"
+	"github.com/limpet-games/limpet/internal/base/peer"
 )
 
 // A spectator is a session whose member ID has peer.SpectatorBit. It is in route.watching instead of route.live, so that

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/gateway/internal/socket"
-	sys "github.com/limpet-games/limpet/internal/sys/socket"
+	sys "github.com/limpet-games/limpet/internal/base/sys/socket"
 	"github.com/limpet-games/limpet/wire"
 )
 

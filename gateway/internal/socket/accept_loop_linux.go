@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	sys "github.com/limpet-games/limpet/internal/sys/socket"
+	sys "github.com/limpet-games/limpet/internal/base/sys/socket"
 	"github.com/limpet-games/limpet/wire"
 )
 

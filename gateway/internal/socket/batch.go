@@ -5,7 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	sys "github.com/limpet-games/limpet/internal/sys/socket"
+	sys "github.com/limpet-games/limpet/internal/base/sys/socket"
 	"github.com/limpet-games/limpet/wire"
 )
 

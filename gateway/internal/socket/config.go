@@ -12,8 +12,8 @@ import (
 	"github.com/limpet-games/limpet/gateway/internal/metrics"
 	"github.com/limpet-games/limpet/gateway/internal/ratelimit"
 	"github.com/limpet-games/limpet/gateway/internal/rungroup"
-	sys "github.com/limpet-games/limpet/internal/sys/socket"
-	"github.com/limpet-games/limpet/internal/sys/timer"
+	sys "github.com/limpet-games/limpet/internal/base/sys/socket"
+	"github.com/limpet-games/limpet/internal/base/sys/timer"
 	"github.com/limpet-games/limpet/wire"
 )
 

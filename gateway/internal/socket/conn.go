@@ -12,7 +12,7 @@ import (
 
 	"github.com/limpet-games/limpet/gateway/internal/flow"
 	"github.com/limpet-games/limpet/gateway/internal/ratelimit"
-	"github.com/limpet-games/limpet/internal/sys/prefetch"
+	"github.com/limpet-games/limpet/internal/base/sys/prefetch"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	sys "github.com/limpet-games/limpet/internal/sys/socket"
+	sys "github.com/limpet-games/limpet/internal/base/sys/socket"
 )
 
 // A connection on a loop is only a file descriptor. A net.Conn takes another KiB, mostly for timers and addresses, so

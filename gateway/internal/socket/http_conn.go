@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/gateway/internal/proxyproto"
-	"github.com/limpet-games/limpet/internal/reason"
+	"github.com/limpet-games/limpet/internal/base/reason"
 )
 
 // acceptedConn is a TCP connection for the HTTP server. A loop may already have read its first bytes, and a load

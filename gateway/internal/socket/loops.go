@@ -10,8 +10,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/gateway/internal/poll"
-	sys "github.com/limpet-games/limpet/internal/sys/socket"
-	"github.com/limpet-games/limpet/internal/sys/timer"
+	sys "github.com/limpet-games/limpet/internal/base/sys/socket"
+	"github.com/limpet-games/limpet/internal/base/sys/timer"
 )
 
 // loopPool runs the event loops and assigns connections to them.

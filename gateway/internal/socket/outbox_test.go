@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/limpet-games/limpet/gateway/internal/metrics"
-	"github.com/limpet-games/limpet/internal/peer"
+	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/limpet-games/limpet/gateway/internal/poll"
 	"github.com/limpet-games/limpet/gateway/internal/ws"
-	sys "github.com/limpet-games/limpet/internal/sys/socket"
+	sys "github.com/limpet-games/limpet/internal/base/sys/socket"
 	"github.com/limpet-games/limpet/wire"
 )
 

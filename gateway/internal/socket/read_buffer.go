@@ -8,7 +8,7 @@ import (
 
 	"github.com/limpet-games/limpet/gateway/internal/poll"
 	"github.com/limpet-games/limpet/gateway/internal/ws"
-	sys "github.com/limpet-games/limpet/internal/sys/socket"
+	sys "github.com/limpet-games/limpet/internal/base/sys/socket"
 )
 
 // readBuffer reads the data available on a socket without blocking. Once the socket is drained, it makes no more system

@@ -3,7 +3,7 @@ package socket
 import (
 	"sync"
 
-	sys "github.com/limpet-games/limpet/internal/sys/socket"
+	sys "github.com/limpet-games/limpet/internal/base/sys/socket"
 )
 
 // writeBatch collects outboxes whose sockets are written with one system call. It holds their locks until then.

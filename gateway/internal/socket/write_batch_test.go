@@ -4,7 +4,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/test/support/wait"
 )
 
 // Links of two hosts may have output for the same players in another order: a batch that held one's lock while it waits

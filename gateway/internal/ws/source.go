@@ -6,7 +6,7 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/limpet-games/limpet/internal/sys/socket"
+	"github.com/limpet-games/limpet/internal/base/sys/socket"
 )
 
 // Chunk is the size of a read, in bytes. Longer frames are assembled in a buffer of their own.

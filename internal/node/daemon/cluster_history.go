@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/cluster/history"
+	"github.com/limpet-games/limpet/internal/base/cluster/history"
+	"github.com/limpet-games/limpet/internal/base/sys/version"
 	"github.com/limpet-games/limpet/internal/node/keyring"
-	"github.com/limpet-games/limpet/internal/sys/version"
 )
 
 // discoveryPeriod is the time after startup in which newly seen nodes are assumed to have been there already.

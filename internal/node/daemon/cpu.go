@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/pressure"
-	"github.com/limpet-games/limpet/internal/sys/process"
+	"github.com/limpet-games/limpet/internal/base/sys/pressure"
+	"github.com/limpet-games/limpet/internal/base/sys/process"
 )
 
 // CPU returns a function that reads the process's CPU time. It returns nil for an embedded daemon, unless its simulated

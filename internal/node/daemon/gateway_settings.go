@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/cluster/link"
+	"github.com/limpet-games/limpet/internal/base/cluster/link"
 )
 
 // callGatewaySettings is the link call with which a host gets [GatewaySettings] for the backups.

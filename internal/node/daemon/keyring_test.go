@@ -13,7 +13,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/node/keyring"
-	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/test/support/wait"
 )
 
 const oldSecret, newSecret = "the old secret of a cluster", "the new secret of a cluster"

@@ -8,8 +8,8 @@ import (
 	"github.com/rs/zerolog"
 	"golang.org/x/term"
 
+	"github.com/limpet-games/limpet/internal/base/sys/process"
 	"github.com/limpet-games/limpet/internal/node/flags"
-	"github.com/limpet-games/limpet/internal/sys/process"
 )
 
 // LogFlags are the settings of a process's log.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/limpet-games/limpet/internal/sys/quiet"
-	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/internal/base/sys/quiet"
+	"github.com/limpet-games/limpet/test/support/wait"
 )
 
 // TestTextInLogsStaysText: nothing in a line moves a terminal's cursor, colours it or turns its text around.

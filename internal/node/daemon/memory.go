@@ -16,11 +16,11 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/limpet-games/limpet/internal/sys/hugepages"
-	"github.com/limpet-games/limpet/internal/sys/pressure"
-	"github.com/limpet-games/limpet/internal/sys/process"
-	"github.com/limpet-games/limpet/internal/sys/retry"
-	"github.com/limpet-games/limpet/internal/sys/timer"
+	"github.com/limpet-games/limpet/internal/base/sys/hugepages"
+	"github.com/limpet-games/limpet/internal/base/sys/pressure"
+	"github.com/limpet-games/limpet/internal/base/sys/process"
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
+	"github.com/limpet-games/limpet/internal/base/sys/timer"
 )
 
 // limitMemory sets the runtime's soft memory limit to 90% of the container's, unless GOMEMLIMIT is set. The rest is for

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/sys/version"
 	"github.com/limpet-games/limpet/internal/node/flags"
-	"github.com/limpet-games/limpet/internal/sys/version"
 )
 
 // RehearsingMachine is a Machine whose hosts rehearse new builds. Those of other simulated machines run any build.

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/limpet-games/limpet/internal/base/sys/version"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/node/undo"
-	"github.com/limpet-games/limpet/internal/sys/version"
 )
 
 // Target selects the program to which a process hands over. The zero value is the installed one.

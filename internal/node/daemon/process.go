@@ -13,12 +13,12 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/limpet-games/limpet/internal/base/sys/metric"
+	"github.com/limpet-games/limpet/internal/base/sys/timer"
+	"github.com/limpet-games/limpet/internal/base/sys/version"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/node/undo"
-	"github.com/limpet-games/limpet/internal/sys/metric"
-	"github.com/limpet-games/limpet/internal/sys/timer"
-	"github.com/limpet-games/limpet/internal/sys/version"
 )
 
 // Process describes a program to Run.

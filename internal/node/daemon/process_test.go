@@ -11,9 +11,9 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/limpet-games/limpet/internal/base/sys/process"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
-	"github.com/limpet-games/limpet/internal/sys/process"
 )
 
 // logText is what a log that many write to holds.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/limpet-games/limpet/internal/cluster/certs"
+	"github.com/limpet-games/limpet/internal/base/cluster/certs"
 	"github.com/limpet-games/limpet/internal/node/flags"
 )
 

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/process"
+	"github.com/limpet-games/limpet/internal/base/sys/process"
 )
 
 // ErrSignal is the cause of a context canceled by SIGINT or SIGTERM.

@@ -7,7 +7,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"github.com/limpet-games/limpet/internal/sys/display"
+	"github.com/limpet-games/limpet/internal/base/sys/display"
 )
 
 // TerminalText is a writer for untrusted text, such as players'. It escapes control and invisible characters other than

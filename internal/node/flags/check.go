@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/limpet-games/limpet/internal/sys/textfile"
+	"github.com/limpet-games/limpet/internal/base/sys/textfile"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/limpet-games/limpet/internal/sys/version"
+	"github.com/limpet-games/limpet/internal/base/sys/version"
 )
 
 // ExitUsage is the exit status for an invalid flag or environment variable.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/sys/atomicfile"
 	"github.com/limpet-games/limpet/internal/node/flags"
-	"github.com/limpet-games/limpet/internal/sys/atomicfile"
 )
 
 // Adopt adds the secrets in given, one per line, to a key file, which need not exist, and makes the first the active one. The

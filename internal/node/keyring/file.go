@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/limpet-games/limpet/internal/sys/atomicfile"
-	"github.com/limpet-games/limpet/internal/sys/textfile"
+	"github.com/limpet-games/limpet/internal/base/sys/atomicfile"
+	"github.com/limpet-games/limpet/internal/base/sys/textfile"
 )
 
 // readLines returns the lines of a key file, including line breaks. It converts UTF-16 to UTF-8, and keeps a UTF-8

@@ -11,7 +11,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/limpet-games/limpet/internal/sys/textfile"
+	"github.com/limpet-games/limpet/internal/base/sys/textfile"
 )
 
 const oldSecret, newSecret = "the old secret of a cluster", "the new secret of a cluster"

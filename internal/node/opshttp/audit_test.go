@@ -12,7 +12,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/limpet-games/limpet/internal/sys/metric"
+	"github.com/limpet-games/limpet/internal/base/sys/metric"
 )
 
 func TestBackendsAreAudited(t *testing.T) { synctest.Test(t, testBackendsAreAudited) }

@@ -7,7 +7,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/limpet-games/limpet/internal/sys/installation"
+	"github.com/limpet-games/limpet/internal/base/sys/installation"
 )
 
 const maxTitle = 64 // characters

@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/testkit/localnet"
+	"github.com/limpet-games/limpet/test/support/localnet"
 )
 
 // postHead opens a connection and sends the head of a request that is to be its last.

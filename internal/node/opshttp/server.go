@@ -17,10 +17,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"github.com/rs/zerolog"
 
-	"github.com/limpet-games/limpet/internal/cluster/certs"
+	"github.com/limpet-games/limpet/internal/base/cluster/certs"
+	"github.com/limpet-games/limpet/internal/base/sys/metric"
+	"github.com/limpet-games/limpet/internal/base/sys/quiet"
 	"github.com/limpet-games/limpet/internal/node/flags"
-	"github.com/limpet-games/limpet/internal/sys/metric"
-	"github.com/limpet-games/limpet/internal/sys/quiet"
 )
 
 // Flags are the settings of the operations listener.

@@ -24,11 +24,11 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/limpet-games/limpet/internal/cluster/certs"
+	"github.com/limpet-games/limpet/internal/base/cluster/certs"
+	"github.com/limpet-games/limpet/internal/base/sys/metric"
+	"github.com/limpet-games/limpet/internal/base/sys/textfile"
 	"github.com/limpet-games/limpet/internal/node/flags"
-	"github.com/limpet-games/limpet/internal/sys/metric"
-	"github.com/limpet-games/limpet/internal/sys/textfile"
-	"github.com/limpet-games/limpet/internal/testkit/localnet"
+	"github.com/limpet-games/limpet/test/support/localnet"
 )
 
 const testToken = "a-token-of-some-length"

@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/cluster/link"
+	"github.com/limpet-games/limpet/internal/base/cluster/link"
 )
 
 // A page that is reloaded may reach another gateway. So a gateway asks the others once about each player who finds no place.

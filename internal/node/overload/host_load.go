@@ -3,7 +3,7 @@ package overload
 import (
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/pressure"
+	"github.com/limpet-games/limpet/internal/base/sys/pressure"
 )
 
 // HostLoad returns a function that measures the load of a host's CPUs, which is 1 at the limit. The gateways' reports to p

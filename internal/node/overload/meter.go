@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/sys/pressure"
-	"github.com/limpet-games/limpet/internal/sys/retry"
-	"github.com/limpet-games/limpet/internal/sys/timer"
+	"github.com/limpet-games/limpet/internal/base/sys/pressure"
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
+	"github.com/limpet-games/limpet/internal/base/sys/timer"
 )
 
 const (

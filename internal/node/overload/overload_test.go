@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/sys/pressure"
+	"github.com/limpet-games/limpet/internal/base/sys/pressure"
 )
 
 // machine is one core that a gateway and a host share.

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/atomicfile"
+	"github.com/limpet-games/limpet/internal/base/sys/atomicfile"
 )
 
 func readRecord(dir string) (r record, err error) {

@@ -20,8 +20,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/atomicfile"
-	"github.com/limpet-games/limpet/internal/sys/version"
+	"github.com/limpet-games/limpet/internal/base/sys/atomicfile"
+	"github.com/limpet-games/limpet/internal/base/sys/version"
 )
 
 // Off is the value of Config.Dir with which no builds are kept.

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/sys/recent"
 	"github.com/limpet-games/limpet/internal/ops/guest"
-	"github.com/limpet-games/limpet/internal/sys/recent"
 )
 
 // maxDeltas is the number of changes that a node keeps for nodes that are behind. One that is further behind receives

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/testkit/memstore"
 	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/test/support/memstore"
 )
 
 // keeperWith returns a keeper that seals with a key of that digit, and also reads rows without a seal.

@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/internal/ops/guest"
-	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
 )
 

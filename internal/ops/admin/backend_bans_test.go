@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/peer"
-	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/internal/base/peer"
+	"github.com/limpet-games/limpet/test/support/wait"
 )
 
 // lostReplies is a store whose changes take effect and are not confirmed.

@@ -12,7 +12,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/test/support/wait"
 )
 
 func TestEncodingsOfRequests(t *testing.T) {

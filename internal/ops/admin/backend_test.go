@@ -11,11 +11,11 @@ import (
 	"testing/synctest"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/backend"
-	"github.com/limpet-games/limpet/internal/reason"
-	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/test/support/wait"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/base/state/document"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/deletion"
 	"github.com/limpet-games/limpet/internal/ops/dispatch"
-	"github.com/limpet-games/limpet/internal/state/document"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )

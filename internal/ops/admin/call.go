@@ -11,13 +11,13 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/cluster/link"
+	"github.com/limpet-games/limpet/internal/base/cluster/link"
+	"github.com/limpet-games/limpet/internal/base/reason"
+	"github.com/limpet-games/limpet/internal/base/sys/version"
 	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/dispatch"
-	"github.com/limpet-games/limpet/internal/reason"
-	"github.com/limpet-games/limpet/internal/sys/version"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/limpet-games/limpet/internal/cluster/link"
+	"github.com/limpet-games/limpet/internal/base/cluster/link"
+	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
-	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
 )
 

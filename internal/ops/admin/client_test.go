@@ -10,9 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/reason"
-	"github.com/limpet-games/limpet/internal/testkit/localnet"
+	"github.com/limpet-games/limpet/test/support/localnet"
 )
 
 // A question goes to the next node if one does not answer. An order does only if no node can have heard it.

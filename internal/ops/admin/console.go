@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/docs"
+	"github.com/limpet-games/limpet/internal/base/sys/installation"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
-	"github.com/limpet-games/limpet/internal/sys/installation"
 	"github.com/limpet-games/limpet/web"
 )
 

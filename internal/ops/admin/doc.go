@@ -5,7 +5,7 @@
 // act, the first forwards a [Call] to it, which a room host executes with a method of [api.Host].
 //
 // To add a command, define its types in package api, and its Route and Call in a new file here, like rebalance.go. Then
-// add its method to [api.Host] and implement it in rooms/host. Finally, add a file to internal/cli that calls the Route,
+// add its method to [api.Host] and implement it in rooms/host. Finally, add a file to internal/program/cli that calls the Route,
 // and a row to docs/reference/configuration.md. The building blocks are in these files:
 //
 //	route.go      declaring and serving a Route

@@ -16,15 +16,15 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/base/sys/metric"
 	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/health"
 	"github.com/limpet-games/limpet/internal/ops/query"
-	"github.com/limpet-games/limpet/internal/sys/metric"
-	"github.com/limpet-games/limpet/internal/testkit/leaktest"
-	"github.com/limpet-games/limpet/internal/testkit/localnet"
-	"github.com/limpet-games/limpet/internal/testkit/memstore"
+	"github.com/limpet-games/limpet/test/support/leaktest"
+	"github.com/limpet-games/limpet/test/support/localnet"
+	"github.com/limpet-games/limpet/test/support/memstore"
 	"github.com/limpet-games/limpet/wire"
 )
 

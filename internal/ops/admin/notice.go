@@ -7,9 +7,9 @@ import (
 	"unicode/utf8"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/reason"
+	"github.com/limpet-games/limpet/internal/base/sys/recent"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/reason"
-	"github.com/limpet-games/limpet/internal/sys/recent"
 )
 
 // How many idempotency keys of notices a gateway remembers, and for how long.

@@ -13,10 +13,10 @@ import (
 	"testing/synctest"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/cluster/link"
+	"github.com/limpet-games/limpet/internal/base/cluster/link"
+	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/internal/ops/query"
-	"github.com/limpet-games/limpet/internal/reason"
-	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/test/support/wait"
 )
 
 var update = flag.Bool("update", false, "rewrite testdata/requests.golden")

@@ -4,9 +4,9 @@ import (
 	"context"
 	"encoding/json"
 
+	"github.com/limpet-games/limpet/internal/base/state/statesync"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/state/statesync"
 	"github.com/limpet-games/limpet/wire"
 )
 

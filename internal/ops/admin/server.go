@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/base/sys/metric"
+	"github.com/limpet-games/limpet/internal/base/sys/pressure"
 	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/node/undo"
@@ -19,8 +21,6 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/signin"
 	"github.com/limpet-games/limpet/internal/ops/trend"
 	"github.com/limpet-games/limpet/internal/ops/turn"
-	"github.com/limpet-games/limpet/internal/sys/metric"
-	"github.com/limpet-games/limpet/internal/sys/pressure"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )

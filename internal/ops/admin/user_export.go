@@ -11,11 +11,11 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/limpet-games/limpet/internal/cluster/history"
+	"github.com/limpet-games/limpet/internal/base/cluster/history"
+	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/dispatch"
-	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/limpet-games/limpet/internal/sys/atomicfile"
+	"github.com/limpet-games/limpet/internal/base/sys/atomicfile"
 )
 
 // ledgerFile keeps a ledger through a restart of all nodes. Without a path it keeps nothing.

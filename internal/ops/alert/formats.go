@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/limpet-games/limpet/internal/sys/version"
+	"github.com/limpet-games/limpet/internal/base/sys/version"
 )
 
 // A format returns the body with which a service is sent a message, and completes the request's URL and header.

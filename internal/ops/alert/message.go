@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/sys/display"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/health"
-	"github.com/limpet-games/limpet/internal/sys/display"
 )
 
 // Limits in bytes. With the cluster's name they stay below 2,000 characters, which is Discord's limit, and the lowest.

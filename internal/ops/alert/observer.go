@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/health"
-	"github.com/limpet-games/limpet/internal/sys/retry"
 )
 
 const (

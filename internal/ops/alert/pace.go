@@ -3,7 +3,7 @@ package alert
 import (
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
 )
 
 // Messages draw on a token bucket, which allows fewer in a day than the 250 that ntfy.sh accepts without an account.

@@ -8,8 +8,8 @@ import (
 	"os"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/sys/retry"
 )
 
 const cannotStart = "The server cannot start"

@@ -1,6 +1,6 @@
 package api
 
-import "github.com/limpet-games/limpet/internal/clientversion"
+import "github.com/limpet-games/limpet/internal/base/clientversion"
 
 // Clients describes a gateway's clients, and the versions that are in force there.
 type Clients struct {

@@ -3,7 +3,7 @@ package api
 import (
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/version"
+	"github.com/limpet-games/limpet/internal/base/sys/version"
 )
 
 // HostName is a request that only names a host.

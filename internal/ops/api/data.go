@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/state/document"
+	"github.com/limpet-games/limpet/internal/base/state/document"
 	"github.com/limpet-games/limpet/snapshot"
 )
 

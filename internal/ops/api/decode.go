@@ -8,7 +8,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"github.com/limpet-games/limpet/internal/sys/textfile"
+	"github.com/limpet-games/limpet/internal/base/sys/textfile"
 )
 
 // DecodeBody decodes the first JSON value of a request body into q, and reports whether more input follows. Unknown

@@ -3,7 +3,7 @@ package api
 import (
 	"time"
 
-	"github.com/limpet-games/limpet/internal/cluster/history"
+	"github.com/limpet-games/limpet/internal/base/cluster/history"
 )
 
 // MergeWindow is the maximum time between two nodes' records of the same event.

@@ -1,8 +1,8 @@
 package api
 
 import (
-	"github.com/limpet-games/limpet/internal/state/schema"
-	"github.com/limpet-games/limpet/internal/sys/version"
+	"github.com/limpet-games/limpet/internal/base/state/schema"
+	"github.com/limpet-games/limpet/internal/base/sys/version"
 )
 
 // RestartRequest selects a node and the options of its handover.

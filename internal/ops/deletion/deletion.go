@@ -20,9 +20,9 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
+	"github.com/limpet-games/limpet/internal/base/userroom"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/sys/retry"
-	"github.com/limpet-games/limpet/internal/userroom"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )

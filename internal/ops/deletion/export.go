@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/userroom"
+	"github.com/limpet-games/limpet/internal/base/userroom"
 	"github.com/limpet-games/limpet/snapshot"
 )
 

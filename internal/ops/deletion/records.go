@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/userroom"
+	"github.com/limpet-games/limpet/internal/base/userroom"
 	"github.com/limpet-games/limpet/snapshot"
 )
 

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/sys/retry"
 )
 
 // repeatTable has the deletions that a restore has undone. A row's name is a repeat, and its data the time from which any

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/reason"
-	"github.com/limpet-games/limpet/internal/state/document"
-	"github.com/limpet-games/limpet/internal/userroom"
+	"github.com/limpet-games/limpet/internal/base/reason"
+	"github.com/limpet-games/limpet/internal/base/state/document"
+	"github.com/limpet-games/limpet/internal/base/userroom"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -9,10 +9,10 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/limpet-games/limpet/internal/base/reason"
+	"github.com/limpet-games/limpet/internal/base/userroom"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/reason"
-	"github.com/limpet-games/limpet/internal/testkit/memstore"
-	"github.com/limpet-games/limpet/internal/userroom"
+	"github.com/limpet-games/limpet/test/support/memstore"
 	"github.com/limpet-games/limpet/wire"
 )
 

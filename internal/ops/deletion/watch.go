@@ -5,7 +5,7 @@ import (
 	"maps"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
 )
 
 // A rollback that spares a deletion's row leaves it finished with all its steps, or pending for any host. If it loses the

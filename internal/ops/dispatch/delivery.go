@@ -4,7 +4,7 @@ import (
 	"errors"
 	"net/http"
 
-	"github.com/limpet-games/limpet/internal/cluster/link"
+	"github.com/limpet-games/limpet/internal/base/cluster/link"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -3,7 +3,7 @@ package dispatch
 import (
 	"errors"
 
-	"github.com/limpet-games/limpet/internal/reason"
+	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/limpet-games/limpet/internal/cluster/certs"
+	"github.com/limpet-games/limpet/internal/base/cluster/certs"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/turn"
 )

@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/cluster/certs"
+	"github.com/limpet-games/limpet/internal/base/cluster/certs"
+	"github.com/limpet-games/limpet/internal/base/sys/version"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/sys/version"
 )
 
 func TestWhichHostsRunDifferentBuilds(t *testing.T) {

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/cluster/history"
+	"github.com/limpet-games/limpet/internal/base/cluster/history"
+	"github.com/limpet-games/limpet/internal/base/sys/pressure"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/sys/pressure"
 )
 
 // diagnosis tells slow game code, a busy machine, a slow store and growing memory apart.

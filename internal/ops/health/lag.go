@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/limpet-games/limpet/internal/base/sys/display"
+	"github.com/limpet-games/limpet/internal/base/sys/pressure"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/sys/display"
-	"github.com/limpet-games/limpet/internal/sys/pressure"
 )
 
 // This file finds out why rooms lag: because of their own work, or because they wait for a CPU.

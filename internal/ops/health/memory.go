@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/sys/display"
+	"github.com/limpet-games/limpet/internal/base/sys/pressure"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/sys/display"
-	"github.com/limpet-games/limpet/internal/sys/pressure"
 )
 
 // memoryUrgent is the time until load shedding from which growing memory is critical.

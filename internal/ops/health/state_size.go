@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/sys/display"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/sys/display"
 )
 
 // This file finds the rooms whose checkpoints exceed their limit, or are about to.

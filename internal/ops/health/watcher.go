@@ -12,14 +12,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/cluster/history"
+	"github.com/limpet-games/limpet/internal/base/cluster/history"
+	"github.com/limpet-games/limpet/internal/base/sys/metric"
+	"github.com/limpet-games/limpet/internal/base/sys/pressure"
+	"github.com/limpet-games/limpet/internal/base/sys/timer"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/callstats"
 	"github.com/limpet-games/limpet/internal/ops/dispatch"
 	"github.com/limpet-games/limpet/internal/ops/judge"
-	"github.com/limpet-games/limpet/internal/sys/metric"
-	"github.com/limpet-games/limpet/internal/sys/pressure"
-	"github.com/limpet-games/limpet/internal/sys/timer"
 	"github.com/limpet-games/limpet/wire"
 )
 

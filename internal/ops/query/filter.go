@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/state/document"
+	"github.com/limpet-games/limpet/internal/base/state/document"
 )
 
 // Filter is the conditions of a query over stored rooms. Its columns are room, name and state.FIELD. It is not safe for

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/state/document"
+	"github.com/limpet-games/limpet/internal/base/state/document"
 )
 
 func TestFilter(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/state/document"
 	"github.com/limpet-games/limpet/internal/node/flags"
-	"github.com/limpet-games/limpet/internal/state/document"
 )
 
 // operand is a value in a condition on a state, read in each way that its text allows.

@@ -9,8 +9,8 @@ import (
 	"io"
 	"os/exec"
 
-	"github.com/limpet-games/limpet/internal/state/loss"
-	"github.com/limpet-games/limpet/internal/sys/textfile"
+	"github.com/limpet-games/limpet/internal/base/state/loss"
+	"github.com/limpet-games/limpet/internal/base/sys/textfile"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/limpet-games/limpet/internal/base/sys/display"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/sys/display"
 )
 
 // Describe says in one line what a change was.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/state/document"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/state/document"
 )
 
 // storedEdit is the edit that has followed a copy.

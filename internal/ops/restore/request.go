@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/limpet-games/limpet/internal/base/state/document"
+	"github.com/limpet-games/limpet/internal/base/userroom"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/state/document"
-	"github.com/limpet-games/limpet/internal/userroom"
 	"github.com/limpet-games/limpet/wire"
 )
 

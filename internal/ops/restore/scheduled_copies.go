@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/sys/display"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/sys/display"
 )
 
 // Up to release 0.13.0, hosts on Redis have copied their rooms at an interval. A store may still have those copies, for a week.

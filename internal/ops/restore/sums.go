@@ -7,8 +7,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/limpet-games/limpet/internal/base/state/document"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/state/document"
 )
 
 // FieldSum sums up the changes within one top-level field, over all rooms.

@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/turn"
-	"github.com/limpet-games/limpet/internal/sys/retry"
 )
 
 const (

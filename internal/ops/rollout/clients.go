@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/state/loss"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/judge"
-	"github.com/limpet-games/limpet/internal/state/loss"
 )
 
 // silentFor is how long nobody must send a type before a build may remove it.

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"maps"
 
+	"github.com/limpet-games/limpet/internal/base/state/loss"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/rehearsal"
-	"github.com/limpet-games/limpet/internal/state/loss"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/limpet-games/limpet/internal/base/state/loss"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/judge"
-	"github.com/limpet-games/limpet/internal/state/loss"
 )
 
 // fixedStore is a Supervisor whose builds serve kind p, and find the same in the store.

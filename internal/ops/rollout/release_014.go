@@ -3,9 +3,9 @@ package rollout
 import (
 	"slices"
 
+	"github.com/limpet-games/limpet/internal/base/sys/version"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/sys/version"
 )
 
 // compareByNameIfOld removes the contents of all planned builds if one has none. A node of 0.14.0 does not pass on those of its

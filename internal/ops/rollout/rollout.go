@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/judge"
-	"github.com/limpet-games/limpet/internal/sys/retry"
 )
 
 // The defaults of a Policy.

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/sys/retry"
 )
 
 // A server's rollback first assigns the good build to all hosts, and assigns nothing after that. So whichever host crashes,

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/sys/display"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/health"
 	"github.com/limpet-games/limpet/internal/ops/judge"
-	"github.com/limpet-games/limpet/internal/sys/display"
 )
 
 const (

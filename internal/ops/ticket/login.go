@@ -8,8 +8,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/internal/ops/guest"
-	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/wire"
 )
 

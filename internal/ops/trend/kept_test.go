@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/metric"
+	"github.com/limpet-games/limpet/internal/base/sys/metric"
 )
 
 func TestSamplesSurviveAHandover(t *testing.T) {

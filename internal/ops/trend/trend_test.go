@@ -12,7 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/sys/metric"
+	"github.com/limpet-games/limpet/internal/base/sys/metric"
 )
 
 // record runs a host's recorder, and returns a function that returns a series. Missing values are -1.

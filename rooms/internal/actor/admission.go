@@ -3,12 +3,12 @@ package actor
 import (
 	"time"
 
-	"github.com/limpet-games/limpet/internal/peer"
+	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/admit"
+	"github.com/limpet-games/limpet/rooms/internal/actor/admit"
+	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
+	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
-	"github.com/limpet-games/limpet/rooms/internal/route"
-	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/peer"
+	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/stay"
+	"github.com/limpet-games/limpet/rooms/internal/actor/stay"
 	"github.com/limpet-games/limpet/wire"
 )
 

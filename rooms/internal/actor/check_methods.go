@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/route"
+	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 )
 
 // optionalMethod describes an optional method of a handler. has is set if the

@@ -7,9 +7,9 @@ import (
 	"reflect"
 	"strings"
 
-	"github.com/limpet-games/limpet/internal/state/gotype"
+	"github.com/limpet-games/limpet/internal/base/state/gotype"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/codec"
+	"github.com/limpet-games/limpet/rooms/internal/save/codec"
 )
 
 // maxNamedFields limits the fields that one error names.

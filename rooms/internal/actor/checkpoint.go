@@ -5,15 +5,15 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/peer"
+	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/codec"
-	"github.com/limpet-games/limpet/rooms/internal/failed"
+	"github.com/limpet-games/limpet/rooms/internal/actor/failed"
+	"github.com/limpet-games/limpet/rooms/internal/actor/spectate"
+	"github.com/limpet-games/limpet/rooms/internal/actor/stream"
+	"github.com/limpet-games/limpet/rooms/internal/actor/task"
+	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
-	"github.com/limpet-games/limpet/rooms/internal/spectate"
-	"github.com/limpet-games/limpet/rooms/internal/stream"
-	"github.com/limpet-games/limpet/rooms/internal/task"
-	"github.com/limpet-games/limpet/rooms/internal/transfer"
+	"github.com/limpet-games/limpet/rooms/internal/save/codec"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -1,6 +1,6 @@
 package actor
 
-import "github.com/limpet-games/limpet/internal/peer"
+import "github.com/limpet-games/limpet/internal/base/peer"
 
 // ClientBytes returns how many bytes the clients behind p receive together, if the room sends it a message now.
 func (r *Room) ClientBytes(p Port, kind peer.Kind, body []byte) int {

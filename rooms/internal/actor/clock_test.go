@@ -6,7 +6,7 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/limpet-games/limpet/internal/peer"
+	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
 )
 

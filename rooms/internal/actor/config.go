@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/compat"
-	"github.com/limpet-games/limpet/rooms/internal/cooldown"
-	"github.com/limpet-games/limpet/rooms/internal/maker"
+	"github.com/limpet-games/limpet/rooms/internal/actor/cooldown"
+	"github.com/limpet-games/limpet/rooms/internal/actor/maker"
+	"github.com/limpet-games/limpet/rooms/internal/kind/compat"
 	"github.com/limpet-games/limpet/wire"
 )
 

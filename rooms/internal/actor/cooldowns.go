@@ -6,10 +6,10 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/limpet-games/limpet/internal/peer"
-	"github.com/limpet-games/limpet/rooms/internal/cooldown"
-	"github.com/limpet-games/limpet/rooms/internal/route"
-	"github.com/limpet-games/limpet/rooms/internal/transfer"
+	"github.com/limpet-games/limpet/internal/base/peer"
+	"github.com/limpet-games/limpet/rooms/internal/actor/cooldown"
+	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
+	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 	"github.com/limpet-games/limpet/wire"
 )
 

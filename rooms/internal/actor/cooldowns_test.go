@@ -3,7 +3,7 @@ package actor
 import (
 	"testing"
 
-	"github.com/limpet-games/limpet/rooms/internal/cooldown"
+	"github.com/limpet-games/limpet/rooms/internal/actor/cooldown"
 )
 
 func TestCheckingForCooldownsAllocatesNothing(t *testing.T) {

@@ -6,10 +6,10 @@ import (
 	"errors"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/peer"
-	"github.com/limpet-games/limpet/internal/reason"
-	"github.com/limpet-games/limpet/rooms/internal/route"
-	"github.com/limpet-games/limpet/rooms/internal/stay"
+	"github.com/limpet-games/limpet/internal/base/peer"
+	"github.com/limpet-games/limpet/internal/base/reason"
+	"github.com/limpet-games/limpet/rooms/internal/actor/stay"
+	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/codec"
-	"github.com/limpet-games/limpet/rooms/internal/gamedata"
+	"github.com/limpet-games/limpet/rooms/internal/kind/gamedata"
+	"github.com/limpet-games/limpet/rooms/internal/save/codec"
 )
 
 // ErrNoState means that a kind's handler has no State method.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/codec"
-	"github.com/limpet-games/limpet/rooms/internal/maker"
+	"github.com/limpet-games/limpet/rooms/internal/actor/maker"
+	"github.com/limpet-games/limpet/rooms/internal/save/codec"
 	"github.com/limpet-games/limpet/wire"
 )
 

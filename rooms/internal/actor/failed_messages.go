@@ -5,10 +5,10 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/limpet-games/limpet/internal/reason"
-	"github.com/limpet-games/limpet/rooms/internal/failed"
+	"github.com/limpet-games/limpet/internal/base/reason"
+	"github.com/limpet-games/limpet/rooms/internal/actor/failed"
+	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
-	"github.com/limpet-games/limpet/rooms/internal/route"
 )
 
 // A message that fails is reported to its sender's handler. If that has no route for it, the message is kept as a failed

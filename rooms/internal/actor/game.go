@@ -7,12 +7,12 @@ import (
 	"reflect"
 	"sync"
 
-	"github.com/limpet-games/limpet/internal/state/mirror"
+	"github.com/limpet-games/limpet/internal/base/state/mirror"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/codec"
-	"github.com/limpet-games/limpet/rooms/internal/panics"
-	"github.com/limpet-games/limpet/rooms/internal/route"
-	"github.com/limpet-games/limpet/rooms/internal/share"
+	"github.com/limpet-games/limpet/rooms/internal/actor/panics"
+	"github.com/limpet-games/limpet/rooms/internal/actor/share"
+	"github.com/limpet-games/limpet/rooms/internal/kind/route"
+	"github.com/limpet-games/limpet/rooms/internal/save/codec"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/peer"
+	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/admit"
+	"github.com/limpet-games/limpet/rooms/internal/actor/admit"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/wire"
 )

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/peer"
-	"github.com/limpet-games/limpet/rooms/internal/deadline"
+	"github.com/limpet-games/limpet/internal/base/peer"
+	"github.com/limpet-games/limpet/rooms/internal/actor/deadline"
 	"github.com/limpet-games/limpet/wire"
 )
 

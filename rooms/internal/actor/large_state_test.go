@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/peer"
-	"github.com/limpet-games/limpet/internal/testkit/methods"
+	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/result"
+	"github.com/limpet-games/limpet/rooms/internal/save/result"
+	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // estate is a game with a large state, of which a tick changes little.

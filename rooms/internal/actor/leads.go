@@ -4,9 +4,9 @@ import (
 	"log/slog"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/compat"
-	"github.com/limpet-games/limpet/rooms/internal/stream"
-	"github.com/limpet-games/limpet/rooms/internal/transfer"
+	"github.com/limpet-games/limpet/rooms/internal/actor/stream"
+	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
+	"github.com/limpet-games/limpet/rooms/internal/kind/compat"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -1,7 +1,7 @@
 package actor
 
 import (
-	"github.com/limpet-games/limpet/rooms/internal/stream"
+	"github.com/limpet-games/limpet/rooms/internal/actor/stream"
 	"github.com/limpet-games/limpet/wire"
 )
 

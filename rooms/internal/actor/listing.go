@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/reason"
+	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/wire"
 )
 

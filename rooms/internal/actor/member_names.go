@@ -1,6 +1,6 @@
 package actor
 
-import "github.com/limpet-games/limpet/internal/peer"
+import "github.com/limpet-games/limpet/internal/base/peer"
 
 // Names yields the names by which operators can remove members: their users and
 // address hashes. A name may occur more than once.

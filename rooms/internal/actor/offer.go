@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/admit"
+	"github.com/limpet-games/limpet/rooms/internal/actor/admit"
+	"github.com/limpet-games/limpet/rooms/internal/actor/stay"
+	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
-	"github.com/limpet-games/limpet/rooms/internal/stay"
-	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
 )
 

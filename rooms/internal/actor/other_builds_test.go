@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/compat"
+	"github.com/limpet-games/limpet/rooms/internal/kind/compat"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 )
 

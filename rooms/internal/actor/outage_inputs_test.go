@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/peer"
+	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/backlog"
+	"github.com/limpet-games/limpet/rooms/internal/actor/backlog"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/cluster/rollcall"
-	"github.com/limpet-games/limpet/internal/peer"
+	"github.com/limpet-games/limpet/internal/base/cluster/rollcall"
+	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 )

@@ -3,11 +3,11 @@ package actor
 import (
 	"time"
 
-	"github.com/limpet-games/limpet/rooms/internal/admit"
+	"github.com/limpet-games/limpet/rooms/internal/actor/admit"
+	"github.com/limpet-games/limpet/rooms/internal/actor/task"
+	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
+	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
-	"github.com/limpet-games/limpet/rooms/internal/route"
-	"github.com/limpet-games/limpet/rooms/internal/task"
-	"github.com/limpet-games/limpet/rooms/internal/transfer"
 	"github.com/limpet-games/limpet/wire"
 )
 

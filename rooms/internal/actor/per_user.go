@@ -1,7 +1,7 @@
 package actor
 
 import (
-	"github.com/limpet-games/limpet/internal/userroom"
+	"github.com/limpet-games/limpet/internal/base/userroom"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -3,9 +3,9 @@ package actor
 import (
 	"time"
 
-	"github.com/limpet-games/limpet/internal/peer"
-	"github.com/limpet-games/limpet/rooms/internal/share"
-	"github.com/limpet-games/limpet/rooms/internal/stream"
+	"github.com/limpet-games/limpet/internal/base/peer"
+	"github.com/limpet-games/limpet/rooms/internal/actor/share"
+	"github.com/limpet-games/limpet/rooms/internal/actor/stream"
 	"github.com/limpet-games/limpet/wire"
 )
 

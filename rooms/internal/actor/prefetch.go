@@ -1,6 +1,6 @@
 package actor
 
-import "github.com/limpet-games/limpet/internal/sys/prefetch"
+import "github.com/limpet-games/limpet/internal/base/sys/prefetch"
 
 // maxPrefetched limits the members that Prefetch loads.
 const maxPrefetched = 32

@@ -3,7 +3,7 @@ package actor
 import (
 	"bytes"
 
-	"github.com/limpet-games/limpet/rooms/internal/result"
+	"github.com/limpet-games/limpet/rooms/internal/save/result"
 )
 
 // A journal saves each change before anybody sees it. An input that leaves the room as it is, such as a cursor that the

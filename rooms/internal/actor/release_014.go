@@ -1,6 +1,6 @@
 package actor
 
-import "github.com/limpet-games/limpet/rooms/internal/backlog"
+import "github.com/limpet-games/limpet/rooms/internal/actor/backlog"
 
 // mayBeEmptied reports whether an input may be the empty copy with which a client of 0.14.0 asks for a missing response.
 // After a crash, that can arrive before the client resends the request. So a room that waits for its members takes an

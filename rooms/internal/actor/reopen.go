@@ -7,7 +7,7 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
-	"github.com/limpet-games/limpet/rooms/internal/failed"
+	"github.com/limpet-games/limpet/rooms/internal/actor/failed"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/wire"
 )

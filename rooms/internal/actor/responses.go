@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/limpet-games/limpet/rooms/internal/commit"
+	"github.com/limpet-games/limpet/rooms/internal/save/commit"
 	"github.com/limpet-games/limpet/wire"
 )
 

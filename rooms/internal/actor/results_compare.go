@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/result"
+	"github.com/limpet-games/limpet/rooms/internal/save/result"
 )
 
 // maxCheckedState is the size of the largest state that a replay compares after each write.

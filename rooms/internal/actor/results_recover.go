@@ -3,7 +3,7 @@ package actor
 import (
 	"slices"
 
-	"github.com/limpet-games/limpet/rooms/internal/result"
+	"github.com/limpet-games/limpet/rooms/internal/save/result"
 )
 
 // recorded is a result in a journal.

@@ -5,10 +5,10 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/limpet-games/limpet/internal/peer"
-	"github.com/limpet-games/limpet/internal/state/mirror"
-	"github.com/limpet-games/limpet/internal/state/statesync"
-	"github.com/limpet-games/limpet/rooms/internal/share"
+	"github.com/limpet-games/limpet/internal/base/peer"
+	"github.com/limpet-games/limpet/internal/base/state/mirror"
+	"github.com/limpet-games/limpet/internal/base/state/statesync"
+	"github.com/limpet-games/limpet/rooms/internal/actor/share"
 	"github.com/limpet-games/limpet/wire"
 )
 

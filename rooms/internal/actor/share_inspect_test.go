@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/state/statesync"
+	"github.com/limpet-games/limpet/internal/base/state/statesync"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 )

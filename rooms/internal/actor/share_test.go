@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/peer"
-	"github.com/limpet-games/limpet/internal/state/statesync"
-	"github.com/limpet-games/limpet/internal/testkit/methods"
+	"github.com/limpet-games/limpet/internal/base/peer"
+	"github.com/limpet-games/limpet/internal/base/state/statesync"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/limpet-games/limpet/rooms/internal/codec"
+	"github.com/limpet-games/limpet/rooms/internal/save/codec"
 )
 
 // ShareNow is like Share, for tests. It defers nothing, and returns an error if

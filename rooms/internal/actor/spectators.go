@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/peer"
-	"github.com/limpet-games/limpet/rooms/internal/admit"
-	"github.com/limpet-games/limpet/rooms/internal/spectate"
-	"github.com/limpet-games/limpet/rooms/internal/stream"
+	"github.com/limpet-games/limpet/internal/base/peer"
+	"github.com/limpet-games/limpet/rooms/internal/actor/admit"
+	"github.com/limpet-games/limpet/rooms/internal/actor/spectate"
+	"github.com/limpet-games/limpet/rooms/internal/actor/stream"
 	"github.com/limpet-games/limpet/wire"
 )
 

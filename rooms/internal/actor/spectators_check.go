@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/limpet-games/limpet/internal/peer"
+	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/panics"
-	"github.com/limpet-games/limpet/rooms/internal/route"
+	"github.com/limpet-games/limpet/rooms/internal/actor/panics"
+	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 	"github.com/limpet-games/limpet/wire"
 )
 

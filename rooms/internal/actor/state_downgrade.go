@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/codec"
+	"github.com/limpet-games/limpet/rooms/internal/save/codec"
 )
 
 // Downgrade handles only what has changed. A field of the state that it does not read is saved along with its result, if that

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/codec"
-	"github.com/limpet-games/limpet/rooms/internal/gamedata"
-	"github.com/limpet-games/limpet/rooms/internal/panics"
+	"github.com/limpet-games/limpet/rooms/internal/actor/panics"
+	"github.com/limpet-games/limpet/rooms/internal/kind/gamedata"
+	"github.com/limpet-games/limpet/rooms/internal/save/codec"
 )
 
 // savedState is the encoded state of a handler.

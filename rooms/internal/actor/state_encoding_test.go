@@ -8,9 +8,9 @@ import (
 
 	"github.com/fxamacker/cbor/v2"
 
-	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/codec"
+	"github.com/limpet-games/limpet/rooms/internal/save/codec"
+	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // round is a state whose zeros JSON leaves out, and whose handler's New gives

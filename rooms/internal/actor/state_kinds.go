@@ -1,7 +1,7 @@
 package actor
 
 import (
-	"github.com/limpet-games/limpet/internal/state/document"
+	"github.com/limpet-games/limpet/internal/base/state/document"
 	"github.com/limpet-games/limpet/rooms"
 )
 

@@ -4,9 +4,9 @@ import (
 	"strings"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/codec"
-	"github.com/limpet-games/limpet/rooms/internal/gamedata"
-	"github.com/limpet-games/limpet/rooms/internal/route"
+	"github.com/limpet-games/limpet/rooms/internal/kind/gamedata"
+	"github.com/limpet-games/limpet/rooms/internal/kind/route"
+	"github.com/limpet-games/limpet/rooms/internal/save/codec"
 )
 
 // Losses names the data in a checkpoint that a build has no place for, as in

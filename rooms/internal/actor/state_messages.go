@@ -5,8 +5,8 @@ import (
 	"iter"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
-	"github.com/limpet-games/limpet/rooms/internal/route"
 )
 
 // replyShapes records the OnReply routes for which a checkpoint has messages:

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/limpet-games/limpet/rooms/internal/codec"
-	"github.com/limpet-games/limpet/rooms/internal/gamedata"
+	"github.com/limpet-games/limpet/rooms/internal/kind/gamedata"
+	"github.com/limpet-games/limpet/rooms/internal/save/codec"
 )
 
 // This file has what the trials of Upgrade and Downgrade have in common.

@@ -3,7 +3,7 @@ package actor
 import (
 	"bytes"
 
-	"github.com/limpet-games/limpet/rooms/internal/codec"
+	"github.com/limpet-games/limpet/rooms/internal/save/codec"
 )
 
 // Until a state version is confirmed, saved.State is in the previous one, so that the previous build can read it.

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/codec"
-	"github.com/limpet-games/limpet/rooms/internal/gamedata"
+	"github.com/limpet-games/limpet/rooms/internal/kind/gamedata"
+	"github.com/limpet-games/limpet/rooms/internal/save/codec"
 )
 
 // Upgrade handles only what has changed. A field that it does not read is carried over: it is loaded into the state before

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/gamedata"
+	"github.com/limpet-games/limpet/rooms/internal/kind/gamedata"
 )
 
 // Downgrades reports whether a kind can encode its state in the previous state

@@ -3,8 +3,8 @@ package actor
 import (
 	"errors"
 
-	"github.com/limpet-games/limpet/rooms/internal/cooldown"
-	"github.com/limpet-games/limpet/rooms/internal/panics"
+	"github.com/limpet-games/limpet/rooms/internal/actor/cooldown"
+	"github.com/limpet-games/limpet/rooms/internal/actor/panics"
 )
 
 // A room without durability has no earlier state to return to, and its clients keep no inputs. A failure would end it. So

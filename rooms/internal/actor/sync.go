@@ -3,7 +3,7 @@ package actor
 import (
 	"fmt"
 
-	"github.com/limpet-games/limpet/internal/peer"
+	"github.com/limpet-games/limpet/internal/base/peer"
 )
 
 // A Sync sends a member its full state in one burst, which may exceed the

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/task"
+	"github.com/limpet-games/limpet/rooms/internal/actor/task"
 )
 
 // errand is a script that gets the results of its tasks.

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/peer"
-	"github.com/limpet-games/limpet/rooms/internal/commit"
-	"github.com/limpet-games/limpet/rooms/internal/deadline"
-	"github.com/limpet-games/limpet/rooms/internal/transfer"
+	"github.com/limpet-games/limpet/internal/base/peer"
+	"github.com/limpet-games/limpet/rooms/internal/actor/deadline"
+	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
+	"github.com/limpet-games/limpet/rooms/internal/save/commit"
 	"github.com/limpet-games/limpet/wire"
 )
 

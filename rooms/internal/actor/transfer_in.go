@@ -4,10 +4,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/limpet-games/limpet/rooms/internal/commit"
+	"github.com/limpet-games/limpet/rooms/internal/actor/stream"
+	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
-	"github.com/limpet-games/limpet/rooms/internal/stream"
-	"github.com/limpet-games/limpet/rooms/internal/transfer"
+	"github.com/limpet-games/limpet/rooms/internal/save/commit"
 	"github.com/limpet-games/limpet/wire"
 )
 

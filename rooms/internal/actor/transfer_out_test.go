@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/peer"
-	"github.com/limpet-games/limpet/internal/testkit/methods"
+	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/transfer"
+	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
+	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/limpet-games/limpet/internal/peer"
-	"github.com/limpet-games/limpet/rooms/internal/stay"
-	"github.com/limpet-games/limpet/rooms/internal/stream"
-	"github.com/limpet-games/limpet/rooms/internal/transfer"
+	"github.com/limpet-games/limpet/internal/base/peer"
+	"github.com/limpet-games/limpet/rooms/internal/actor/stay"
+	"github.com/limpet-games/limpet/rooms/internal/actor/stream"
+	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
 	"github.com/limpet-games/limpet/wire"
 )
 

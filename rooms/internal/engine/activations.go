@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/sys/recent"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/sys/recent"
 	"github.com/limpet-games/limpet/wire"
 )
 

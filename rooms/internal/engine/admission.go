@@ -9,13 +9,13 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/limpet-games/limpet/internal/base/sys/metric"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/callstats"
-	"github.com/limpet-games/limpet/internal/sys/metric"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/admit"
-	"github.com/limpet-games/limpet/rooms/internal/redact"
+	"github.com/limpet-games/limpet/rooms/internal/actor/admit"
+	"github.com/limpet-games/limpet/rooms/internal/kind/redact"
 )
 
 const (

@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/cluster/link"
-	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/internal/base/cluster/link"
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/admit"
-	"github.com/limpet-games/limpet/rooms/internal/builds"
-	"github.com/limpet-games/limpet/rooms/internal/compat"
+	"github.com/limpet-games/limpet/rooms/internal/actor/admit"
+	"github.com/limpet-games/limpet/rooms/internal/engine/builds"
+	"github.com/limpet-games/limpet/rooms/internal/kind/compat"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/wire"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/reason"
+	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/wire"
 )

@@ -7,7 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/limpet-games/limpet/rooms/internal/saving"
+	"github.com/limpet-games/limpet/rooms/internal/save/saving"
 )
 
 // saturatedStore is the round trip from which the store counts as fully loaded. It is that of a SQLite writer without a rest.

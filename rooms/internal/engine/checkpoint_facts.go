@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/saving"
+	"github.com/limpet-games/limpet/rooms/internal/save/saving"
 )
 
 // This file describes a room to package saving, which decides when it is saved.

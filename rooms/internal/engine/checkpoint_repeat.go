@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/limpet-games/limpet/rooms/internal/rewrite"
-	"github.com/limpet-games/limpet/rooms/internal/saving"
+	"github.com/limpet-games/limpet/rooms/internal/save/rewrite"
+	"github.com/limpet-games/limpet/rooms/internal/save/saving"
 	"github.com/limpet-games/limpet/wire"
 )
 

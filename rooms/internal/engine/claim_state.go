@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/limpet-games/limpet/rooms/internal/claim"
+	"github.com/limpet-games/limpet/rooms/internal/engine/claim"
 	"github.com/limpet-games/limpet/snapshot"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/limpet-games/limpet/rooms/internal/lease"
+	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
 	"github.com/limpet-games/limpet/snapshot"
 )
 

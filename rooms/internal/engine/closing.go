@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/claim"
+	"github.com/limpet-games/limpet/rooms/internal/engine/claim"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )

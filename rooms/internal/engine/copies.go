@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/cluster/clock"
+	"github.com/limpet-games/limpet/internal/base/cluster/clock"
+	"github.com/limpet-games/limpet/internal/base/sys/version"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/sys/version"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/copies"
-	"github.com/limpet-games/limpet/rooms/internal/retention"
+	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
+	"github.com/limpet-games/limpet/rooms/internal/manage/retention"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )

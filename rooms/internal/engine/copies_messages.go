@@ -4,11 +4,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/sys/recent"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/sys/recent"
-	"github.com/limpet-games/limpet/rooms/internal/compat"
-	"github.com/limpet-games/limpet/rooms/internal/copies"
+	"github.com/limpet-games/limpet/rooms/internal/kind/compat"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
+	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
 )
 
 // maxAuthors limits messageState.authors. Forgetting one costs only an encoding.

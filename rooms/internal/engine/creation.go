@@ -9,9 +9,9 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/maker"
-	"github.com/limpet-games/limpet/rooms/internal/stored"
-	"github.com/limpet-games/limpet/rooms/internal/transfer"
+	"github.com/limpet-games/limpet/rooms/internal/actor/maker"
+	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
+	"github.com/limpet-games/limpet/rooms/internal/manage/stored"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/peer"
-	"github.com/limpet-games/limpet/internal/testkit/methods"
+	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/lease"
+	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
 	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 

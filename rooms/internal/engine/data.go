@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/codec"
-	"github.com/limpet-games/limpet/rooms/internal/copies"
-	"github.com/limpet-games/limpet/rooms/internal/stored"
+	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
+	"github.com/limpet-games/limpet/rooms/internal/manage/stored"
+	"github.com/limpet-games/limpet/rooms/internal/save/codec"
 	"github.com/limpet-games/limpet/wire"
 )
 

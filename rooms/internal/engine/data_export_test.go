@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/reason"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/wire"

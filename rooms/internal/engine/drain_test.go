@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/cluster/history"
+	"github.com/limpet-games/limpet/internal/base/cluster/history"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/testkit/localnet"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/drain"
+	"github.com/limpet-games/limpet/rooms/internal/engine/drain"
+	"github.com/limpet-games/limpet/test/support/localnet"
 	"github.com/limpet-games/limpet/wire"
 )
 

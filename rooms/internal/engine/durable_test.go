@@ -6,7 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/limpet-games/limpet/internal/peer"
+	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 )

@@ -7,11 +7,11 @@ import (
 	"math"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/peer"
-	"github.com/limpet-games/limpet/internal/sys/fault"
-	"github.com/limpet-games/limpet/rooms/internal/claim"
+	"github.com/limpet-games/limpet/internal/base/peer"
+	"github.com/limpet-games/limpet/internal/base/sys/fault"
+	"github.com/limpet-games/limpet/rooms/internal/engine/claim"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
-	"github.com/limpet-games/limpet/rooms/internal/rewrite"
+	"github.com/limpet-games/limpet/rooms/internal/save/rewrite"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )

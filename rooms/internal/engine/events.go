@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/cluster/history"
+	"github.com/limpet-games/limpet/internal/base/cluster/history"
 	"github.com/limpet-games/limpet/wire"
 )
 

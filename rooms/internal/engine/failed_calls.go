@@ -11,13 +11,13 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/limpet-games/limpet/internal/base/sys/recent"
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/sys/recent"
-	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/commit"
-	"github.com/limpet-games/limpet/rooms/internal/failed"
-	"github.com/limpet-games/limpet/rooms/internal/lease"
+	"github.com/limpet-games/limpet/rooms/internal/actor/failed"
+	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
+	"github.com/limpet-games/limpet/rooms/internal/save/commit"
 	"github.com/limpet-games/limpet/wire"
 )
 

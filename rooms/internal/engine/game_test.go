@@ -4,8 +4,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // tally is a room that keeps every input in its state and tells it to all.

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/cluster/link"
-	"github.com/limpet-games/limpet/internal/peer"
-	"github.com/limpet-games/limpet/internal/testkit/localnet"
+	"github.com/limpet-games/limpet/internal/base/cluster/link"
+	"github.com/limpet-games/limpet/internal/base/peer"
+	"github.com/limpet-games/limpet/test/support/localnet"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/callstats"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/route"
+	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 )
 
 var handlerNames = [...]string{

@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/peer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/snapshot/handover"
 	"github.com/limpet-games/limpet/test/harness/tmpfs"

@@ -17,8 +17,8 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/claim"
-	"github.com/limpet-games/limpet/rooms/internal/migration"
+	"github.com/limpet-games/limpet/rooms/internal/engine/claim"
+	"github.com/limpet-games/limpet/rooms/internal/engine/migration"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/handover"
 	"github.com/limpet-games/limpet/wire"

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/storeloss"
-	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/handover"
+	"github.com/limpet-games/limpet/snapshot/storeloss"
 )
 
 // A handover file belongs to the store that its writer has used. It names that store's ID and its address:

@@ -3,9 +3,9 @@ package engine
 import (
 	"fmt"
 
-	"github.com/limpet-games/limpet/internal/sys/invariant"
-	"github.com/limpet-games/limpet/rooms/internal/claim"
-	"github.com/limpet-games/limpet/rooms/internal/saving"
+	"github.com/limpet-games/limpet/internal/base/sys/invariant"
+	"github.com/limpet-games/limpet/rooms/internal/engine/claim"
+	"github.com/limpet-games/limpet/rooms/internal/save/saving"
 )
 
 // This file reports to the simulation whether rooms keep the invariants of packages claim and saving.

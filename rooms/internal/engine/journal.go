@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/fault"
-	"github.com/limpet-games/limpet/rooms/internal/batch"
-	"github.com/limpet-games/limpet/rooms/internal/saving"
+	"github.com/limpet-games/limpet/internal/base/sys/fault"
+	"github.com/limpet-games/limpet/rooms/internal/save/batch"
+	"github.com/limpet-games/limpet/rooms/internal/save/saving"
 	"github.com/limpet-games/limpet/snapshot"
 )
 

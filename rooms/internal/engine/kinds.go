@@ -8,7 +8,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/mistake"
+	"github.com/limpet-games/limpet/rooms/internal/kind/mistake"
 )
 
 // checkKinds validates kinds, fills in their defaults and indexes them by name.

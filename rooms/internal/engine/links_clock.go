@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/peer"
+	"github.com/limpet-games/limpet/internal/base/peer"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/limpet-games/limpet/rooms/internal/stream"
+	"github.com/limpet-games/limpet/rooms/internal/actor/stream"
 	"github.com/limpet-games/limpet/wire"
 )
 

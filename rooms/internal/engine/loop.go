@@ -8,9 +8,9 @@ import (
 	"runtime/debug"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/peer"
-	"github.com/limpet-games/limpet/internal/sys/fault"
-	"github.com/limpet-games/limpet/internal/sys/prefetch"
+	"github.com/limpet-games/limpet/internal/base/peer"
+	"github.com/limpet-games/limpet/internal/base/sys/fault"
+	"github.com/limpet-games/limpet/internal/base/sys/prefetch"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/wire"
 )

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/lease"
+	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
+	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -4,12 +4,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/cluster/rollcall"
-	"github.com/limpet-games/limpet/internal/peer"
+	"github.com/limpet-games/limpet/internal/base/cluster/rollcall"
+	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/backlog"
+	"github.com/limpet-games/limpet/rooms/internal/actor/backlog"
+	"github.com/limpet-games/limpet/rooms/internal/engine/runqueue"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
-	"github.com/limpet-games/limpet/rooms/internal/runqueue"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/cluster/history"
+	"github.com/limpet-games/limpet/internal/base/cluster/history"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/wire"

@@ -8,9 +8,9 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/courier"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
-	"github.com/limpet-games/limpet/rooms/internal/stored"
+	"github.com/limpet-games/limpet/rooms/internal/mail/courier"
+	"github.com/limpet-games/limpet/rooms/internal/manage/stored"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )

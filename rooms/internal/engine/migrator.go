@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/cluster/link"
+	"github.com/limpet-games/limpet/internal/base/cluster/link"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/builds"
-	"github.com/limpet-games/limpet/rooms/internal/migration"
+	"github.com/limpet-games/limpet/rooms/internal/engine/builds"
+	"github.com/limpet-games/limpet/rooms/internal/engine/migration"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -9,12 +9,12 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/reason"
-	"github.com/limpet-games/limpet/internal/sys/fault"
+	"github.com/limpet-games/limpet/internal/base/reason"
+	"github.com/limpet-games/limpet/internal/base/sys/fault"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/builds"
-	"github.com/limpet-games/limpet/rooms/internal/claim"
-	"github.com/limpet-games/limpet/rooms/internal/migration"
+	"github.com/limpet-games/limpet/rooms/internal/engine/builds"
+	"github.com/limpet-games/limpet/rooms/internal/engine/claim"
+	"github.com/limpet-games/limpet/rooms/internal/engine/migration"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/rooms/internal/builds"
-	"github.com/limpet-games/limpet/rooms/internal/compat"
-	"github.com/limpet-games/limpet/rooms/internal/declared"
+	"github.com/limpet-games/limpet/rooms/internal/engine/builds"
+	"github.com/limpet-games/limpet/rooms/internal/kind/compat"
+	"github.com/limpet-games/limpet/rooms/internal/manage/declared"
 	"github.com/limpet-games/limpet/wire"
 )
 

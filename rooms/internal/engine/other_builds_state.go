@@ -8,8 +8,8 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/copies"
-	"github.com/limpet-games/limpet/rooms/internal/gamedata"
+	"github.com/limpet-games/limpet/rooms/internal/kind/gamedata"
+	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )

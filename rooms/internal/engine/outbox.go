@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/peer"
-	"github.com/limpet-games/limpet/internal/sys/fault"
+	"github.com/limpet-games/limpet/internal/base/peer"
+	"github.com/limpet-games/limpet/internal/base/sys/fault"
 )
 
 // outbox buffers a room's output during a batch of events. All output passes through emit, so that one place enforces

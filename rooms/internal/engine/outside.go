@@ -4,13 +4,13 @@ import (
 	"context"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/stack"
+	"github.com/limpet-games/limpet/internal/base/sys/stack"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/admit"
+	"github.com/limpet-games/limpet/rooms/internal/actor/admit"
+	"github.com/limpet-games/limpet/rooms/internal/actor/task"
+	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
+	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
-	"github.com/limpet-games/limpet/rooms/internal/route"
-	"github.com/limpet-games/limpet/rooms/internal/task"
-	"github.com/limpet-games/limpet/rooms/internal/transfer"
 )
 
 // dispatch starts the work that the room has asked for.

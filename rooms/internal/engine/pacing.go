@@ -3,8 +3,8 @@ package engine
 import (
 	"time"
 
-	"github.com/limpet-games/limpet/internal/peer"
-	"github.com/limpet-games/limpet/rooms/internal/phase"
+	"github.com/limpet-games/limpet/internal/base/peer"
+	"github.com/limpet-games/limpet/rooms/internal/engine/phase"
 )
 
 // This file saves wake-ups and link writes for rooms that tick often. Such a room moves its ticks to the phase that the

@@ -9,14 +9,14 @@ import (
 	"sync"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/cluster/history"
-	"github.com/limpet-games/limpet/internal/reason"
-	"github.com/limpet-games/limpet/internal/sys/fault"
-	"github.com/limpet-games/limpet/internal/sys/recent"
-	"github.com/limpet-games/limpet/internal/sys/version"
+	"github.com/limpet-games/limpet/internal/base/cluster/history"
+	"github.com/limpet-games/limpet/internal/base/reason"
+	"github.com/limpet-games/limpet/internal/base/sys/fault"
+	"github.com/limpet-games/limpet/internal/base/sys/recent"
+	"github.com/limpet-games/limpet/internal/base/sys/version"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/cooldown"
+	"github.com/limpet-games/limpet/rooms/internal/actor/cooldown"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -3,11 +3,11 @@ package engine
 import (
 	"strconv"
 
-	"github.com/limpet-games/limpet/internal/cluster/history"
-	"github.com/limpet-games/limpet/internal/reason"
+	"github.com/limpet-games/limpet/internal/base/cluster/history"
+	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/cooldown"
+	"github.com/limpet-games/limpet/rooms/internal/actor/cooldown"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/node/isolate"
+	"github.com/limpet-games/limpet/internal/base/isolate"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/cooldown"
+	"github.com/limpet-games/limpet/rooms/internal/actor/cooldown"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )

@@ -9,8 +9,8 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/admit"
-	"github.com/limpet-games/limpet/rooms/internal/route"
+	"github.com/limpet-games/limpet/rooms/internal/actor/admit"
+	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 	"github.com/limpet-games/limpet/wire"
 )
 

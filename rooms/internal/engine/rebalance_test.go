@@ -12,9 +12,9 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/balance"
-	"github.com/limpet-games/limpet/rooms/internal/drain"
-	"github.com/limpet-games/limpet/rooms/internal/migration"
+	"github.com/limpet-games/limpet/rooms/internal/engine/balance"
+	"github.com/limpet-games/limpet/rooms/internal/engine/drain"
+	"github.com/limpet-games/limpet/rooms/internal/engine/migration"
 	"github.com/limpet-games/limpet/wire"
 )
 

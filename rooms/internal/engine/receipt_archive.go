@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/codec"
+	"github.com/limpet-games/limpet/rooms/internal/save/codec"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/peer"
-	"github.com/limpet-games/limpet/internal/sys/recent"
+	"github.com/limpet-games/limpet/internal/base/peer"
+	"github.com/limpet-games/limpet/internal/base/sys/recent"
 	"github.com/limpet-games/limpet/wire"
 )
 

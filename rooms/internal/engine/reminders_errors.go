@@ -7,7 +7,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/limpet-games/limpet/internal/sys/quiet"
+	"github.com/limpet-games/limpet/internal/base/sys/quiet"
 )
 
 // rejectedAfter is how long a call must have kept failing before it is reported. Outages are reported sooner, by others.

@@ -8,7 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/reminder"
+	"github.com/limpet-games/limpet/rooms/internal/engine/reminder"
 	"github.com/limpet-games/limpet/wire"
 )
 

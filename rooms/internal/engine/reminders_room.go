@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/reminder"
+	"github.com/limpet-games/limpet/rooms/internal/engine/reminder"
 	"github.com/limpet-games/limpet/snapshot"
 )
 

@@ -9,10 +9,10 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/limpet-games/limpet/internal/shard"
-	"github.com/limpet-games/limpet/rooms/internal/batch"
-	"github.com/limpet-games/limpet/rooms/internal/rewrite"
+	"github.com/limpet-games/limpet/rooms/internal/save/batch"
+	"github.com/limpet-games/limpet/rooms/internal/save/rewrite"
 	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/snapshot/shard"
 	"github.com/limpet-games/limpet/wire"
 )
 

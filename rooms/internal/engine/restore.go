@@ -14,12 +14,12 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/reason"
+	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/copies"
-	"github.com/limpet-games/limpet/rooms/internal/maker"
-	"github.com/limpet-games/limpet/rooms/internal/saving"
+	"github.com/limpet-games/limpet/rooms/internal/actor/maker"
+	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
+	"github.com/limpet-games/limpet/rooms/internal/save/saving"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )

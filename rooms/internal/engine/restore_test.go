@@ -8,11 +8,11 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/limpet-games/limpet/internal/testkit/memstore"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/copies"
+	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
 	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/test/support/memstore"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/fault"
-	"github.com/limpet-games/limpet/internal/sys/retry"
-	"github.com/limpet-games/limpet/rooms/internal/batch"
+	"github.com/limpet-games/limpet/internal/base/sys/fault"
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
+	"github.com/limpet-games/limpet/rooms/internal/save/batch"
 	"github.com/limpet-games/limpet/snapshot"
 )
 

@@ -11,12 +11,12 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/rs/zerolog"
 
-	"github.com/limpet-games/limpet/internal/testkit/wait"
-	"github.com/limpet-games/limpet/rooms/internal/lease"
-	"github.com/limpet-games/limpet/rooms/internal/rewrite"
+	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
+	"github.com/limpet-games/limpet/rooms/internal/save/rewrite"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/redisstore"
 	"github.com/limpet-games/limpet/snapshot/storetest"
+	"github.com/limpet-games/limpet/test/support/wait"
 	"github.com/limpet-games/limpet/wire"
 )
 

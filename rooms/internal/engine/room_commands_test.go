@@ -6,9 +6,9 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/limpet-games/limpet/internal/peer"
+	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/claim"
+	"github.com/limpet-games/limpet/rooms/internal/engine/claim"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/peer"
+	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/wire"

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/timer"
+	"github.com/limpet-games/limpet/internal/base/sys/timer"
 )
 
 // An idle room sleeps: it frees its buffers. Rooms fall asleep on whole seconds, so that they share a wake-up.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // leaky shows a password to all.

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/base/sys/timer"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/sys/timer"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/share"
+	"github.com/limpet-games/limpet/rooms/internal/actor/share"
 )
 
 // status is what a room's loop publishes for other goroutines.

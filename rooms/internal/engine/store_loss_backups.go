@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/storeloss"
-	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
 	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/snapshot/storeloss"
 )
 
 const (

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/storeloss"
-	"github.com/limpet-games/limpet/internal/sys/retry"
-	"github.com/limpet-games/limpet/rooms/internal/rewrite"
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
+	"github.com/limpet-games/limpet/rooms/internal/save/rewrite"
+	"github.com/limpet-games/limpet/snapshot/storeloss"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/storeloss"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/copies"
+	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
 	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/snapshot/storeloss"
 	"github.com/limpet-games/limpet/wire"
 )
 

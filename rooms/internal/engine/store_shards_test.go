@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/shard"
-	"github.com/limpet-games/limpet/internal/testkit/memstore"
 	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/snapshot/shard"
+	"github.com/limpet-games/limpet/test/support/memstore"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -11,11 +11,11 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/limpet-games/limpet/internal/cluster/history"
-	"github.com/limpet-games/limpet/internal/shard"
+	"github.com/limpet-games/limpet/internal/base/cluster/history"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/lease"
+	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
 	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/snapshot/shard"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -6,10 +6,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/cluster/clock"
-	"github.com/limpet-games/limpet/internal/sys/recent"
-	"github.com/limpet-games/limpet/internal/sys/retry"
-	"github.com/limpet-games/limpet/rooms/internal/lease"
+	"github.com/limpet-games/limpet/internal/base/cluster/clock"
+	"github.com/limpet-games/limpet/internal/base/sys/recent"
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
+	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/timer"
+	"github.com/limpet-games/limpet/internal/base/sys/timer"
 	"github.com/limpet-games/limpet/wire"
 )
 

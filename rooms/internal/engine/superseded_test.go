@@ -9,9 +9,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/peer"
-	"github.com/limpet-games/limpet/internal/testkit/memstore"
-	"github.com/limpet-games/limpet/rooms/internal/claim"
+	"github.com/limpet-games/limpet/internal/base/peer"
+	"github.com/limpet-games/limpet/rooms/internal/engine/claim"
+	"github.com/limpet-games/limpet/test/support/memstore"
 	"github.com/limpet-games/limpet/wire"
 )
 

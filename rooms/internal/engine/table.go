@@ -6,10 +6,10 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/limpet-games/limpet/internal/sys/timer"
+	"github.com/limpet-games/limpet/internal/base/sys/timer"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/phase"
-	"github.com/limpet-games/limpet/rooms/internal/runqueue"
+	"github.com/limpet-games/limpet/rooms/internal/engine/phase"
+	"github.com/limpet-games/limpet/rooms/internal/engine/runqueue"
 	"github.com/limpet-games/limpet/snapshot/handover"
 	"github.com/limpet-games/limpet/wire"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/task"
+	"github.com/limpet-games/limpet/rooms/internal/actor/task"
 )
 
 // taskState is the state of an instance's tasks. The loop owns it, except where noted.

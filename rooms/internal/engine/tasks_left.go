@@ -8,7 +8,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/task"
+	"github.com/limpet-games/limpet/rooms/internal/actor/task"
 	"github.com/limpet-games/limpet/snapshot"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/task"
+	"github.com/limpet-games/limpet/rooms/internal/actor/task"
 )
 
 const (

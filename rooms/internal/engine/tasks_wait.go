@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/retry"
-	"github.com/limpet-games/limpet/rooms/internal/task"
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
+	"github.com/limpet-games/limpet/rooms/internal/actor/task"
 	"github.com/limpet-games/limpet/wire"
 )
 

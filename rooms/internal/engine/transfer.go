@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/cluster/link"
+	"github.com/limpet-games/limpet/internal/base/cluster/link"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/commit"
-	"github.com/limpet-games/limpet/rooms/internal/compat"
-	"github.com/limpet-games/limpet/rooms/internal/transfer"
+	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
+	"github.com/limpet-games/limpet/rooms/internal/kind/compat"
+	"github.com/limpet-games/limpet/rooms/internal/save/commit"
 	"github.com/limpet-games/limpet/wire"
 )
 

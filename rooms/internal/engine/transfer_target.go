@@ -6,7 +6,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/transfer"
+	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
 	"github.com/limpet-games/limpet/wire"
 )
 

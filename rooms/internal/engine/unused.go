@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/limpet-games/limpet/internal/peer"
-	"github.com/limpet-games/limpet/rooms/internal/claim"
-	"github.com/limpet-games/limpet/rooms/internal/maker"
-	"github.com/limpet-games/limpet/rooms/internal/transfer"
+	"github.com/limpet-games/limpet/internal/base/peer"
+	"github.com/limpet-games/limpet/rooms/internal/actor/maker"
+	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
+	"github.com/limpet-games/limpet/rooms/internal/engine/claim"
 )
 
 // A room exists before its handler sees the first join. If a client or a rooms.Transfer created it, it is unused until it admits a member

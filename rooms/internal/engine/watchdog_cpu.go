@@ -3,7 +3,7 @@ package engine
 import (
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/pressure"
+	"github.com/limpet-games/limpet/internal/base/sys/pressure"
 )
 
 // Room code is not to blame for time in which other processes, a quota or a hypervisor kept its process from running.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/limpet-games/limpet/internal/testkit/memstore"
+	"github.com/limpet-games/limpet/test/support/memstore"
 )
 
 func TestOnlyRunningServersAreRivals(t *testing.T) {

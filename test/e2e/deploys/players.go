@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/client"
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/sys/retry"
 	"github.com/limpet-games/limpet/wire"
 )
 

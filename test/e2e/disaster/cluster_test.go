@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/snapshot/storetest"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 	"github.com/limpet-games/limpet/test/harness/world"
+	"github.com/limpet-games/limpet/test/support/wait"
 )
 
 func awaitBackups(t *testing.T, host *cluster.Process, wanted func(api.RemoteBackups) bool) api.RemoteBackups {

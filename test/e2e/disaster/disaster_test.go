@@ -17,11 +17,11 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/client"
-	"github.com/limpet-games/limpet/internal/backup/bucket"
-	"github.com/limpet-games/limpet/internal/backup/bucket/s3"
-	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/internal/ops/backup/bucket"
+	"github.com/limpet-games/limpet/internal/ops/backup/bucket/s3"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 	"github.com/limpet-games/limpet/test/harness/world"
+	"github.com/limpet-games/limpet/test/support/wait"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	crash "github.com/limpet-games/limpet/internal/sys/fault"
+	crash "github.com/limpet-games/limpet/internal/base/sys/fault"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 )
 

@@ -19,10 +19,10 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/client"
-	"github.com/limpet-games/limpet/internal/cluster/certs"
-	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/internal/base/cluster/certs"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 	"github.com/limpet-games/limpet/test/harness/relay"
+	"github.com/limpet-games/limpet/test/support/wait"
 	"github.com/limpet-games/limpet/wire"
 )
 

@@ -14,10 +14,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/snapshot/storetest"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 	"github.com/limpet-games/limpet/test/harness/payments"
+	"github.com/limpet-games/limpet/test/support/wait"
 )
 
 // Rooms pass coins while a host crashes, and through two Sentinel failovers that lose the old primary's last writes.

@@ -15,10 +15,10 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/snapshot/storetest"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 	"github.com/limpet-games/limpet/test/harness/stall"
+	"github.com/limpet-games/limpet/test/support/wait"
 )
 
 // SENTINEL FAILOVER leaves the former primary writable. Two of three Sentinels hang, and the third refuses one of the

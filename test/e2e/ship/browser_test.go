@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/test/support/wait"
 )
 
 // browser is Chromium, driven by web/test/ship.mjs.

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/test/support/wait"
 )
 
 // image is an unpacked image of the game, which runs without a container engine.

@@ -16,9 +16,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/testkit/wait"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 	"github.com/limpet-games/limpet/test/harness/pebble"
+	"github.com/limpet-games/limpet/test/support/wait"
 )
 
 const domain = "play.example"

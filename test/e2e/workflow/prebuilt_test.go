@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/sys/process"
+	"github.com/limpet-games/limpet/internal/base/sys/process"
 )
 
 // TestPrebuiltGame is for Wine, which has no go command. test/wine builds the programs into the directory PROGRAMS.

@@ -11,11 +11,11 @@ import (
 	"runtime"
 	"strings"
 
+	"github.com/limpet-games/limpet/internal/base/sys/process"
 	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/sys/process"
-	"github.com/limpet-games/limpet/internal/testkit/processtest"
-	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/test/support/processtest"
+	"github.com/limpet-games/limpet/test/support/wait"
 )
 
 var inPlace = daemon.CanRestartInPlace() == nil

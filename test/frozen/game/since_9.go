@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/client"
-	"github.com/limpet-games/limpet/internal/cli"
+	"github.com/limpet-games/limpet/internal/program/cli"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/serve"
 )

@@ -10,8 +10,8 @@ import (
 	"io"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/node/datadir"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
 )
 
 // AwaitRemoteBackup waits until the server in a data directory has completed a remote backup of an instant after t.

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Arm has the process die at a named point of internal/sys/fault when it next comes
+// Arm has the process die at a named point of internal/base/sys/fault when it next comes
 // there, if it was built with the tag faults; "": nowhere any more.
 func (p *Process) Arm(point string) error {
 	// In one step: the process looks at the file all the time.

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/limpet-games/limpet/internal/supervisor"
+	"github.com/limpet-games/limpet/internal/node/supervisor"
 )
 
 // S3 is an S3 server, which checks signatures, and has no conditional writes.

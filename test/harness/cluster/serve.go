@@ -9,9 +9,9 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/limpet-games/limpet/internal/node/datadir"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
-	"github.com/limpet-games/limpet/internal/supervisor"
-	"github.com/limpet-games/limpet/internal/supervisor/datadir"
+	"github.com/limpet-games/limpet/internal/node/supervisor"
 )
 
 // ServeConfig says how to run a game's serve command.

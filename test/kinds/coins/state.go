@@ -3,8 +3,8 @@ package coins
 import (
 	"time"
 
-	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // Initial is the number of coins in a new purse.

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // Inputs that break something. All others are counted, and the count is told.

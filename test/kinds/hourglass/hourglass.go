@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // Turn is the input that starts a glass of Length. RunOut is what members are told at

@@ -3,8 +3,8 @@ package ledger
 import (
 	"time"
 
-	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // BulkBytes is the state of a room of BulkKind, which does not compress.

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // IdleKind makes rooms that do nothing and stay for an hour without members, to

@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/test/kinds/ledger"
+	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // Fault is what is wrong with a build, and also its name.

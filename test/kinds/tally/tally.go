@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // Bulk is an input after which the room shares other bytes, BulkBytes of them.

@@ -5,7 +5,7 @@ import { hex, unhex } from '../../client/persist.js';
 import { SharedState } from '../../client/shared-state.js';
 import { keyed, map, number, Shown, struct, text } from './states.mjs';
 
-const golden = JSON.parse(readFileSync(new URL('../../../internal/state/statesync/testdata/states.json', import.meta.url), 'utf8'));
+const golden = JSON.parse(readFileSync(new URL('../../../internal/base/state/statesync/testdata/states.json', import.meta.url), 'utf8'));
 
 const byKey = ([a], [b]) => (a < b ? -1 : 1);
 

@@ -1,4 +1,4 @@
-// Writes states as a room's host does, in the format of internal/state/statesync.
+// Writes states as a room's host does, in the format of internal/base/state/statesync.
 import { TextEncoder } from 'node:util';
 
 const GONE = 0, CHANGED = 1, NEW = 3;

@@ -17,8 +17,8 @@ import (
 	"strings"
 
 	"github.com/limpet-games/limpet/cmd/limpet/internal/bundle"
-	"github.com/limpet-games/limpet/internal/ship/image"
-	"github.com/limpet-games/limpet/internal/sys/version"
+	"github.com/limpet-games/limpet/internal/base/sys/version"
+	"github.com/limpet-games/limpet/internal/program/ship/image"
 )
 
 // Config describes a build. Empty fields have defaults, and paths are relative to the working directory.

@@ -19,7 +19,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/state/schema"
+	"github.com/limpet-games/limpet/internal/base/state/schema"
 )
 
 // Most tests build against a small stand-in for Limpet, which links in a fraction of a second. Its serve.Main prints

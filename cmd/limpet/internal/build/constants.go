@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/limpet-games/limpet/cmd/limpet/internal/typescript"
-	"github.com/limpet-games/limpet/internal/state/schema"
+	"github.com/limpet-games/limpet/internal/base/state/schema"
 )
 
 // checkConstants returns an error if the page in dir has other constants than the game. Page and rooms would disagree

@@ -16,7 +16,7 @@ import (
 
 	"github.com/limpet-games/limpet/cmd/limpet/internal/bundle"
 	"github.com/limpet-games/limpet/cmd/limpet/internal/vet"
-	"github.com/limpet-games/limpet/internal/ship/notices"
+	"github.com/limpet-games/limpet/internal/program/ship/notices"
 )
 
 // game is a room host's main package.

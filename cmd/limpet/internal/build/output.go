@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/limpet-games/limpet/internal/sys/atomicfile"
+	"github.com/limpet-games/limpet/internal/base/sys/atomicfile"
 )
 
 // outputNames returns the default output files of a game.

@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 
 	"github.com/limpet-games/limpet/cmd/limpet/internal/bundle"
-	"github.com/limpet-games/limpet/internal/clientversion"
-	"github.com/limpet-games/limpet/internal/sys/display"
+	"github.com/limpet-games/limpet/internal/base/clientversion"
+	"github.com/limpet-games/limpet/internal/base/sys/display"
 )
 
 // webDir returns the game's web directory, or "" if it has none.

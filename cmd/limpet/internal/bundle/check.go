@@ -13,7 +13,7 @@ import (
 	"github.com/evanw/esbuild/pkg/api"
 	"golang.org/x/net/html"
 
-	"github.com/limpet-games/limpet/internal/site/pages"
+	"github.com/limpet-games/limpet/internal/program/site/pages"
 )
 
 // check warns of what will fail in a browser: code that is not UTF-8, a script that does not parse, and a tag that

@@ -14,7 +14,7 @@ import (
 	"testing/fstest"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/site/pages"
+	"github.com/limpet-games/limpet/internal/program/site/pages"
 )
 
 // Page is a game's web client, ready for browsers.

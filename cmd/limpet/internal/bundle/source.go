@@ -12,7 +12,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/limpet-games/limpet/internal/site/pages"
+	"github.com/limpet-games/limpet/internal/program/site/pages"
 	"github.com/limpet-games/limpet/web"
 )
 

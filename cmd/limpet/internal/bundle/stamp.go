@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/net/html"
 
-	"github.com/limpet-games/limpet/internal/clientversion"
-	"github.com/limpet-games/limpet/internal/site/pages"
+	"github.com/limpet-games/limpet/internal/base/clientversion"
+	"github.com/limpet-games/limpet/internal/program/site/pages"
 )
 
 // angularManifest has the hashes by which Angular's service worker rejects changed files.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/process"
+	"github.com/limpet-games/limpet/internal/base/sys/process"
 )
 
 // slowBuild is the time after which a slow build is explained.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/node/flags"
+	"github.com/limpet-games/limpet/internal/node/supervisor"
 	"github.com/limpet-games/limpet/internal/ops/admin"
-	"github.com/limpet-games/limpet/internal/supervisor"
 )
 
 type role string

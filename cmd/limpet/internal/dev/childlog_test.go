@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/reason"
+	"github.com/limpet-games/limpet/internal/base/reason"
 )
 
 func TestChildLogShowsWarningsWithRestraint(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"net"
 
 	"github.com/limpet-games/limpet/cmd/limpet/internal/latency"
-	"github.com/limpet-games/limpet/internal/supervisor"
+	"github.com/limpet-games/limpet/internal/node/supervisor"
 )
 
 // listenAddress returns where the gateway listens that players reach at an address. With latency, a proxy in this process

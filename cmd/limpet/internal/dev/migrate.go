@@ -10,11 +10,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/sys/process"
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
+	"github.com/limpet-games/limpet/internal/node/supervisor"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/supervisor"
-	"github.com/limpet-games/limpet/internal/sys/process"
-	"github.com/limpet-games/limpet/internal/sys/retry"
 )
 
 // Only Linux can restart a host in place. Elsewhere, a reload starts a second set of hosts with the new build, migrates

@@ -18,8 +18,8 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/cmd/limpet/internal/bundle"
-	"github.com/limpet-games/limpet/internal/site/fallback"
-	sitepages "github.com/limpet-games/limpet/internal/site/pages"
+	"github.com/limpet-games/limpet/internal/base/sys/fallback"
+	sitepages "github.com/limpet-games/limpet/internal/program/site/pages"
 	"github.com/limpet-games/limpet/web"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/cmd/limpet/internal/bundle"
-	sitepages "github.com/limpet-games/limpet/internal/site/pages"
+	sitepages "github.com/limpet-games/limpet/internal/program/site/pages"
 )
 
 // pageBuilder builds the game's web client again when its files have changed. It is the file system of the last build.

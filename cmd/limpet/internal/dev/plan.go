@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/limpet-games/limpet/internal/node/flags"
-	"github.com/limpet-games/limpet/internal/supervisor"
+	"github.com/limpet-games/limpet/internal/node/supervisor"
 )
 
 // backendPort is the address of the backend API, if that port is free.

@@ -1,6 +1,6 @@
 package dev
 
-import "github.com/limpet-games/limpet/internal/supervisor"
+import "github.com/limpet-games/limpet/internal/node/supervisor"
 
 // nodePorts are one child's addresses.
 type nodePorts struct {

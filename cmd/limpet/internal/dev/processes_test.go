@@ -19,8 +19,8 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/node/daemon"
-	"github.com/limpet-games/limpet/internal/testkit/processtest"
-	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/test/support/processtest"
+	"github.com/limpet-games/limpet/test/support/wait"
 )
 
 // running is a cluster under test.

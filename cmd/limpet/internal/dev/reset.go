@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/sys/retry"
 )
 
 // resetTimeout limits how long a reset of the broken rooms may take.

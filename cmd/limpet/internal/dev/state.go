@@ -6,7 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/limpet-games/limpet/internal/supervisor"
+	"github.com/limpet-games/limpet/internal/node/supervisor"
 )
 
 // stateFile, in the data directory, holds the State of the running cluster.

@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/limpet-games/limpet/internal/sys/display"
-	"github.com/limpet-games/limpet/internal/sys/process"
+	"github.com/limpet-games/limpet/internal/base/sys/display"
+	"github.com/limpet-games/limpet/internal/base/sys/process"
 )
 
 // Terminal prints human-readable output. It is safe for concurrent use.

@@ -11,9 +11,9 @@ import (
 
 	"github.com/limpet-games/limpet/cmd/limpet/internal/typescript"
 	"github.com/limpet-games/limpet/gateway/auth"
+	"github.com/limpet-games/limpet/internal/base/userroom"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
-	"github.com/limpet-games/limpet/internal/userroom"
 )
 
 // Auth configures player authentication, like the gatewayd flags of the same names. Without Keys and JWKS, tokens are

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/limpet-games/limpet/gateway/auth"
-	"github.com/limpet-games/limpet/internal/supervisor"
-	"github.com/limpet-games/limpet/internal/userroom"
+	"github.com/limpet-games/limpet/internal/base/userroom"
+	"github.com/limpet-games/limpet/internal/node/supervisor"
 )
 
 // TestTokensForTrying: gateways take them, beside those of the game's own keys.

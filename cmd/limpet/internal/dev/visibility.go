@@ -9,7 +9,7 @@ import (
 
 	"github.com/limpet-games/limpet/cmd/limpet/internal/typescript"
 	"github.com/limpet-games/limpet/cmd/limpet/internal/visibility"
-	"github.com/limpet-games/limpet/internal/state/schema"
+	"github.com/limpet-games/limpet/internal/base/state/schema"
 )
 
 // VisibilityFaults reports the shared fields whose types are defined from rooms.Applied or Connected. It reports

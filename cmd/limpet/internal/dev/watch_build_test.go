@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/supervisor"
-	"github.com/limpet-games/limpet/internal/testkit/wait"
+	"github.com/limpet-games/limpet/internal/node/supervisor"
+	"github.com/limpet-games/limpet/test/support/wait"
 )
 
 // TestWatchRunsWhatBuilds: hosts restart with each build, and not for one that fails.

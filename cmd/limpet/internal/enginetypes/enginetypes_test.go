@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/cmd/limpet/internal/typescript"
-	"github.com/limpet-games/limpet/internal/state/schema"
+	"github.com/limpet-games/limpet/internal/base/state/schema"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/host"
 )

@@ -6,7 +6,7 @@ import (
 	"io"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/sys/retry"
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
 )
 
 // One direction of a connection holds at most maxChunks reads of chunkSize bytes. Then the sender has to wait.

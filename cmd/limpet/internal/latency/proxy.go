@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/limpet-games/limpet/internal/sys/retry"
-	"github.com/limpet-games/limpet/internal/sys/socket"
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
+	"github.com/limpet-games/limpet/internal/base/sys/socket"
 )
 
 const (

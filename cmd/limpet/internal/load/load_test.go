@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/botproto"
+	"github.com/limpet-games/limpet/internal/base/botproto"
 )
 
 // second is the report of a bot's n-th second.

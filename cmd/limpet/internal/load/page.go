@@ -8,7 +8,7 @@ import (
 	"math"
 	"strings"
 
-	"github.com/limpet-games/limpet/internal/botproto"
+	"github.com/limpet-games/limpet/internal/base/botproto"
 )
 
 //go:embed page.html

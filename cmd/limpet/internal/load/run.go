@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/botproto"
-	"github.com/limpet-games/limpet/internal/sys/display"
+	"github.com/limpet-games/limpet/internal/base/botproto"
+	"github.com/limpet-games/limpet/internal/base/sys/display"
 )
 
 // Run is a running or finished load test.

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/botproto"
-	"github.com/limpet-games/limpet/internal/sys/display"
+	"github.com/limpet-games/limpet/internal/base/botproto"
+	"github.com/limpet-games/limpet/internal/base/sys/display"
 )
 
 // row is one of the table's times.

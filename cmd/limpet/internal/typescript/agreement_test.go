@@ -18,9 +18,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/limpet-games/limpet/internal/state/schema"
-	"github.com/limpet-games/limpet/internal/state/statesync"
-	"github.com/limpet-games/limpet/internal/testkit/statetypes"
+	"github.com/limpet-games/limpet/internal/base/state/schema"
+	"github.com/limpet-games/limpet/internal/base/state/statesync"
+	"github.com/limpet-games/limpet/test/support/statetypes"
 )
 
 var (

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/limpet-games/limpet/internal/state/schema"
+	"github.com/limpet-games/limpet/internal/base/state/schema"
 )
 
 // A Go struct can occur both in the shared state, where its field ToX is toX, and in JSON, where it is ToX. Rooms decode

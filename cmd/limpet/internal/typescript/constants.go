@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/limpet-games/limpet/cmd/limpet/internal/enginetypes"
-	"github.com/limpet-games/limpet/internal/state/schema"
+	"github.com/limpet-games/limpet/internal/base/state/schema"
 )
 
 // Output is a generated file.

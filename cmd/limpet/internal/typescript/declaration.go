@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/limpet-games/limpet/internal/state/schema"
+	"github.com/limpet-games/limpet/internal/base/state/schema"
 )
 
 const about = `//

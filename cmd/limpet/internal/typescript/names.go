@@ -9,7 +9,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/limpet-games/limpet/internal/state/schema"
+	"github.com/limpet-games/limpet/internal/base/state/schema"
 )
 
 // taken are the names that the generated file reserves.

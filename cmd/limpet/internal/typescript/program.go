@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/clientversion"
+	"github.com/limpet-games/limpet/internal/base/clientversion"
+	"github.com/limpet-games/limpet/internal/base/state/schema"
+	"github.com/limpet-games/limpet/internal/base/sys/textfile"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/state/schema"
-	"github.com/limpet-games/limpet/internal/sys/textfile"
 )
 
 // describeTimeout limits how long a program may take to describe itself.

@@ -10,8 +10,8 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/limpet-games/limpet/internal/clientversion"
-	"github.com/limpet-games/limpet/internal/state/schema"
+	"github.com/limpet-games/limpet/internal/base/clientversion"
+	"github.com/limpet-games/limpet/internal/base/state/schema"
 )
 
 // SetVersion completes d.Clients.Current, the version that Outputs gives to clients. Unless the game has one, it is the

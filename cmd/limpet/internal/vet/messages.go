@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/limpet-games/limpet/internal/state/gotype"
+	"github.com/limpet-games/limpet/internal/base/state/gotype"
 )
 
 // This file checks that both ends of a message agree.

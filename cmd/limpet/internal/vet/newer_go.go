@@ -7,7 +7,7 @@ import (
 	"runtime"
 	"strings"
 
-	"github.com/limpet-games/limpet/internal/sys/version"
+	"github.com/limpet-games/limpet/internal/base/sys/version"
 )
 
 // syntaxError decides what an error of the parser means for a file of the game. The parser is that of the Go which has built this

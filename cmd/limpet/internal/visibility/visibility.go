@@ -16,7 +16,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/limpet-games/limpet/internal/state/schema"
+	"github.com/limpet-games/limpet/internal/base/state/schema"
 )
 
 const roomsPath = "github.com/limpet-games/limpet/rooms"

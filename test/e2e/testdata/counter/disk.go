@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/testkit/simdisk"
+	"github.com/limpet-games/limpet/test/support/simdisk"
 )
 
 // The README's counter gets a simulated disk under the directory $SIMULATED_DISK. After SIGUSR1, the power fails during one

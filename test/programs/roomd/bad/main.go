@@ -4,10 +4,10 @@ package main
 import (
 	"time"
 
-	"github.com/limpet-games/limpet/internal/testkit/methods"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/host"
 	"github.com/limpet-games/limpet/test/kinds/ledger"
+	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // faulty is a ledger that does not start.

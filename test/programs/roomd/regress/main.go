@@ -4,7 +4,7 @@ package main
 import (
 	"log"
 
-	"github.com/limpet-games/limpet/internal/sys/version"
+	"github.com/limpet-games/limpet/internal/base/sys/version"
 	"github.com/limpet-games/limpet/rooms/host"
 	"github.com/limpet-games/limpet/test/kinds/regress"
 )
