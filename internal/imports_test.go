@@ -21,7 +21,7 @@ const module = "github.com/limpet-games/limpet"
 // may import any tier. The longest matching pattern decides.
 var tiers = [][]string{
 	{"cmd/...", "serve/...", "internal/program/ship/...", "bench/...", "test/..."},
-	{"internal/program/...", "rooms/...", "games/...", "client/..."},
+	{"internal/program/...", "rooms/host", "rooms/accounts", "rooms/roomtest", "rooms/matchmaking", "rooms/leaderboard", "games/...", "client/..."},
 	{"gateway/...", "rooms/internal/manage/...", "rooms/internal/engine/..."},
 	{"internal/ops/..."},
 	{"internal/node/..."},

@@ -15,7 +15,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/health"
 	"github.com/limpet-games/limpet/internal/ops/signin"
 	"github.com/limpet-games/limpet/rooms/internal/engine"
-	"github.com/limpet-games/limpet/rooms/internal/manage/reseal"
+	"github.com/limpet-games/limpet/rooms/internal/manage/rekey"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -28,7 +28,7 @@ func (s *settings) serveOperations(p *daemon.Wiring, h *engine.Host, store snaps
 	rules := access.New(access.Config{Cluster: cluster, Store: h.Tables(), Metrics: p.Metrics})
 	h.UseRules(rules.Admit)
 	p.Parts.Add("bans and maintenance", rules.Run)
-	seals := reseal.New(reseal.Config{Store: store, LostKeys: s.store.lostKeys, Log: p.Log})
+	seals := rekey.New(rekey.Config{Store: store, LostKeys: s.store.lostKeys, Log: p.Log})
 	p.Parts.Add("seals of the tables", seals.Run)
 	p.Ops.Ready("cluster", cluster.Joined)
 	p.Ops.Ready("rooms", h.Ready)

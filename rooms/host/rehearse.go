@@ -15,8 +15,8 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/rehearsal"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
-	"github.com/limpet-games/limpet/rooms/internal/manage/rehearser"
-	"github.com/limpet-games/limpet/rooms/internal/manage/reseal"
+	"github.com/limpet-games/limpet/rooms/internal/manage/deploycheck"
+	"github.com/limpet-games/limpet/rooms/internal/manage/rekey"
 	"github.com/limpet-games/limpet/rooms/internal/manage/retention"
 	"github.com/limpet-games/limpet/snapshot"
 )
@@ -54,7 +54,7 @@ func rehearse(program string, args []string, out, errOut io.Writer, kinds map[st
 	expiries := loss.Expiries{}
 	all, bad := 0, 0
 	var lost loss.Tally
-	loader := rehearser.Loader{Store: store, Kinds: kinds, Forecast: forecast, SkipsOthers: others}
+	loader := deploycheck.Loader{Store: store, Kinds: kinds, Forecast: forecast, SkipsOthers: others}
 	if onlyChanged {
 		own := version.Identity{Name: version.Build(), Executable: version.Executable()}
 		loader.Past, _ = copies.PastOf(context.Background(), store, own, slices.Collect(maps.Keys(kinds))) // or else it loads all
@@ -69,7 +69,7 @@ func rehearse(program string, args []string, out, errOut io.Writer, kinds map[st
 	})
 	var unreadable []error
 	if err == nil {
-		unreadable, err = unreadableRecords(reseal.New(reseal.Config{Store: store, LostKeys: s.lostKeys}), !asJSON)
+		unreadable, err = unreadableRecords(rekey.New(rekey.Config{Store: store, LostKeys: s.lostKeys}), !asJSON)
 	}
 	if err != nil {
 		fmt.Fprintf(errOut, "%s: %v\n", program, err)
@@ -99,7 +99,7 @@ func rehearse(program string, args []string, out, errOut io.Writer, kinds map[st
 }
 
 // unreadableRecords describes what the keys do not open in the tables, and optionally beside the rooms, which takes long.
-func unreadableRecords(seals *reseal.Keeper, besideRooms bool) ([]error, error) {
+func unreadableRecords(seals *rekey.Keeper, besideRooms bool) ([]error, error) {
 	found, err := seals.CheckTables(context.Background())
 	if err != nil || !besideRooms {
 		return found, err
@@ -127,7 +127,7 @@ func rehearseEmbedded(ctx context.Context, store snapshot.Store, out io.Writer, 
 	if err != nil {
 		return err
 	}
-	loader := rehearser.Loader{Store: store, Kinds: byName}
+	loader := deploycheck.Loader{Store: store, Kinds: byName}
 	if loader.Forecast.Running, err = copies.Retention(ctx, store); err != nil {
 		return err
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/engine"
 	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
-	"github.com/limpet-games/limpet/rooms/internal/manage/rehearser"
+	"github.com/limpet-games/limpet/rooms/internal/manage/deploycheck"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -111,7 +111,7 @@ func (p *replayer) load(ctx context.Context, store snapshot.Store, room wire.Roo
 }
 
 func (p *replayer) run(store snapshot.Store, kinds map[string]rooms.Kind, room wire.RoomID) error {
-	ctx, cancel := context.WithTimeout(context.Background(), rehearser.StoreTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), deploycheck.StoreTimeout)
 	defer cancel()
 	loaded, err := p.load(ctx, store, room)
 	if err == nil {

@@ -3,7 +3,7 @@ package roomtest
 import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/actor/maker"
+	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
 	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -15,7 +15,7 @@ import (
 func Create(t T, kind rooms.Kind, settings any) (*Room, error) {
 	t.Helper()
 	rt := newWorld(t).add(checkKind(t, kind), "test")
-	rt.made = maker.Request{By: maker.Backend}
+	rt.made = creator.Request{By: creator.Backend}
 	if err := rt.createWith(payload(t, settings)); err != nil {
 		return nil, err
 	}

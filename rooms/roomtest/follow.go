@@ -5,7 +5,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/actor/maker"
+	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
 	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -23,7 +23,7 @@ func (w *World) reserveSeats(from wire.RoomID, o transfer.SeatRequest) (transfer
 		if w.kinds[o.Room.Kind()].PerUser && !o.ForOwner && !o.Joined {
 			return transfer.SeatResponse{}, actor.ErrStrangers
 		}
-		create = &creation{Request: maker.Request{By: maker.Transfer, Settings: o.Settings, Public: true}, labels: o.Labels, request: o.ID}
+		create = &creation{Request: creator.Request{By: creator.Transfer, Settings: o.Settings, Public: true}, labels: o.Labels, request: o.ID}
 	}
 	target, err := w.open(o.Room, create)
 	if err != nil {

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor/maker"
-	"github.com/limpet-games/limpet/rooms/internal/kind/mistake"
+	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
+	"github.com/limpet-games/limpet/rooms/internal/kind/lint"
 	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 )
 
@@ -251,7 +251,7 @@ func (g *Game) prepare() error {
 		if _, err := k.Checked(); err != nil {
 			return err
 		}
-		if texts := mistake.Find(k, g.Kinds); len(texts) > 0 {
+		if texts := lint.Find(k, g.Kinds); len(texts) > 0 {
 			return fmt.Errorf("kind %s: %s", k.Name, texts[0])
 		}
 		g.Kinds[i].Tasks = maps.Clone(k.Tasks)
@@ -265,7 +265,7 @@ func (g *Game) prepare() error {
 				g.Join = append(g.Join, k.Name+"/"+name)
 			}
 		}
-		playersCreate := maker.RuleOf(&k).Check(maker.Request{By: maker.QuickPlay}) == nil || route.Has(k.Routes, route.Create)
+		playersCreate := creator.RuleOf(&k).Check(creator.Request{By: creator.QuickPlay}) == nil || route.Has(k.Routes, route.Create)
 		if !given && len(k.Names) == 0 && playersCreate {
 			g.Join = append(g.Join, k.Name)
 		}

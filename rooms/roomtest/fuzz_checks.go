@@ -52,7 +52,7 @@ func (c *checks) exceeded(rt *Room, text string) {
 func (c *checks) nearsLimit(rt *Room, text string) { c.run.nearLimit[rt.kind.Name] = text }
 
 func (c *checks) botJoined(p *Player, room string) {
-	c.run.players[membership{p.user, room}], c.run.controls[p] = p, c.run.w.running
+	c.run.players[userInRoom{p.user, room}], c.run.controls[p] = p, c.run.w.running
 }
 
 func (c *checks) stopped(rt *Room) {

@@ -54,5 +54,5 @@ func (r *run) create(s step) {
 		return
 	}
 	r.noteReach(id, nil)
-	r.players[membership{s.user, s.room}] = p
+	r.players[userInRoom{s.user, s.room}] = p
 }

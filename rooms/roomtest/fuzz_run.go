@@ -30,7 +30,7 @@ type run struct {
 	mode
 	w         *World
 	checks    checks
-	players   map[membership]*Player
+	players   map[userInRoom]*Player
 	controls  map[*Player]*bot // until a step acts for the player
 	cleanups  []func()
 	accepted  map[string]step // the latest input or request of each sort
@@ -56,7 +56,7 @@ type run struct {
 }
 
 // membership identifies a player in a script.
-type membership struct{ user, room string }
+type userInRoom struct{ user, room string }
 
 func (r *run) Helper()                           {}
 func (r *run) Logf(string, ...any)               {}
@@ -77,7 +77,7 @@ func (r *run) fail(format string, args ...any) {
 
 // play runs the steps that next returns, and then lets the world come to rest.
 func (g *fuzzer) play(r *run, next func() (step, bool)) *run {
-	r.fuzzer, r.players, r.controls, r.accepted = g, map[membership]*Player{}, map[*Player]*bot{}, map[string]step{}
+	r.fuzzer, r.players, r.controls, r.accepted = g, map[userInRoom]*Player{}, map[*Player]*bot{}, map[string]step{}
 	var progress atomic.Pointer[script]
 	done := make(chan struct{})
 	go func() {
@@ -346,7 +346,7 @@ func (r *run) find(room string) *Room {
 
 // member returns the player of a step, or nil if it is not a member.
 func (r *run) member(s step) *Player {
-	if p := r.players[membership{s.user, s.room}]; p != nil && p.code == wire.CodeNone && !p.leaving {
+	if p := r.players[userInRoom{s.user, s.room}]; p != nil && p.code == wire.CodeNone && !p.leaving {
 		return p
 	}
 	return nil
@@ -371,7 +371,7 @@ func (r *run) do(s step) {
 			return
 		}
 		if p := r.join(s.user, s.room, s.data); p != nil {
-			r.players[membership{s.user, s.room}] = p
+			r.players[userInRoom{s.user, s.room}] = p
 		} else {
 			r.script[len(r.script)-1].futile = true
 		}

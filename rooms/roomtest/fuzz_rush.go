@@ -36,7 +36,7 @@ const (
 // path is the beginning of a script, after which a player is in a room.
 type path struct {
 	steps  script
-	player membership
+	player userInRoom
 	alone  bool // others may not get into the same room by the same steps
 	work   int
 }
@@ -119,7 +119,7 @@ type rusher struct {
 	limit   int // of the run's work; the first wave is always played
 
 	rt      *Room
-	seated  []membership
+	seated  []userInRoom
 	arrived int // users so far
 }
 
@@ -174,7 +174,7 @@ func (x *rusher) newUser() string {
 }
 
 // seat reports whether a player is in the rush's room, and notes it if so. The first such player determines that room.
-func (x *rusher) seat(m membership) bool {
+func (x *rusher) seat(m userInRoom) bool {
 	p := x.players[m]
 	if p == nil || p.code != wire.CodeNone || p.rt.kind.Name != x.kind || (x.rt != nil && p.rt != x.rt) {
 		return false
@@ -188,7 +188,7 @@ func (x *rusher) enterDirectly() bool {
 	entrances := x.entrancesOf(x.kind)
 	for n := 0; n < maxJoinTries && len(entrances) > 0; n++ {
 		s := x.enterStepAt(x.newUser(), pick(x.rng, entrances))
-		if x.take(s) && x.seat(membership{s.user, s.room}) {
+		if x.take(s) && x.seat(userInRoom{s.user, s.room}) {
 			return true
 		}
 	}
@@ -219,7 +219,7 @@ func (x *rusher) fill() {
 		if failures%2 == 1 { // the nickname may be too long
 			x.users = users
 		}
-		joined := x.take(x.joinStep(user, "join", x.rt.ID())) && x.seat(membership{user, x.rt.ID()})
+		joined := x.take(x.joinStep(user, "join", x.rt.ID())) && x.seat(userInRoom{user, x.rt.ID()})
 		if joined || x.follow(user) {
 			failures = 0
 		} else {
@@ -240,7 +240,7 @@ func (x *rusher) follow(user string) bool {
 			}
 		}
 	}
-	return x.seat(membership{user, p.player.room})
+	return x.seat(userInRoom{user, p.player.room})
 }
 
 // awaitTimer waits for the room's next timer, which often starts the match, if the ticks until then are affordable.
@@ -258,8 +258,8 @@ func (x *rusher) awaitTimer() {
 }
 
 // somePlayers returns players that are still in the room, in random order.
-func (x *rusher) somePlayers() []membership {
-	x.seated = slices.DeleteFunc(x.seated, func(m membership) bool {
+func (x *rusher) somePlayers() []userInRoom {
+	x.seated = slices.DeleteFunc(x.seated, func(m userInRoom) bool {
 		p := x.member(step{user: m.user, room: m.room})
 		return p == nil || p.rt != x.rt
 	})

@@ -3,7 +3,7 @@ package roomtest
 import (
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/actor/stay"
+	"github.com/limpet-games/limpet/rooms/internal/actor/membership"
 	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -30,7 +30,7 @@ func (p *Player) Led() (to Led, led bool) {
 func (rt *Room) Arrive(user, from string, data any) *Player {
 	rt.t.Helper()
 	p := rt.newPlayer(user, nil, nil)
-	member := transfer.Member{ID: p.id, Stay: stay.Number(p.gen), Data: payload(rt.t, data)}
+	member := transfer.Member{ID: p.id, Stay: membership.Number(p.gen), Data: payload(rt.t, data)}
 	if a, _, err := rt.actor.ReserveSeats(rt.w.now, wire.RoomID(from), transfer.SeatRequest{Members: []transfer.Member{member}}); err != nil || len(a.Refused) > 0 {
 		rt.t.Fatalf("transfer %q to this room: %v %v", user, err, a.Refused)
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/actor/maker"
+	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -18,7 +18,7 @@ import (
 
 // creation describes a room that is created if it does not exist.
 type creation struct {
-	maker.Request
+	creator.Request
 	labels  map[string]string
 	request wire.Instance
 	creator actor.Creator
@@ -54,7 +54,7 @@ func (w *World) open(id wire.RoomID, create *creation) (*Room, error) {
 	}
 	rt := w.add(kind, id.Name())
 	rt.labels, rt.request, rt.creator, rt.made = create.labels, create.request, create.creator, create.Request
-	rt.wanted = create.By == maker.Backend || len(kind.Names) > 0
+	rt.wanted = create.By == creator.Backend || len(kind.Names) > 0
 	if last != nil {
 		rt.epoch = last.epoch
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/actor/maker"
+	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -21,7 +21,7 @@ func (w *World) CreateAs(user, room string, settings, data any) (*Player, error)
 		id = w.newID(room)
 	}
 	create := &creation{
-		Request: maker.Request{By: maker.Player, Settings: payload(w.t, settings), Named: named},
+		Request: creator.Request{By: creator.Player, Settings: payload(w.t, settings), Named: named},
 		creator: actor.Creator{Member: wire.MemberID(w.players + 1), Player: user},
 	}
 	if n := len(create.Settings); n > wire.MaxPayload {
@@ -57,7 +57,7 @@ func (w *World) quickPlay(kind string, user string, data, claims any) (*Player, 
 		}
 		refusal = err
 	}
-	create := &creation{Request: maker.Request{By: maker.QuickPlay}}
+	create := &creation{Request: creator.Request{By: creator.QuickPlay}}
 	if refusal != nil && w.makers[kind].Check(create.Request) != nil {
 		return nil, refusal
 	}

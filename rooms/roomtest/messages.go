@@ -2,7 +2,7 @@ package roomtest
 
 import (
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/actor/maker"
+	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -41,8 +41,8 @@ func (w *World) carry(p *mail.Packet, late bool) {
 	var create *creation
 	k := w.kinds[id.Kind()]
 	userIsGone := k.PerUser && before != nil
-	if p.Creates() && (maker.ByPacket(&k, p) && !userIsGone || len(k.Names) > 0) {
-		create = &creation{Request: maker.Request{By: maker.Message}}
+	if p.Creates() && (creator.ByPacket(&k, p) && !userIsGone || len(k.Names) > 0) {
+		create = &creation{Request: creator.Request{By: creator.Message}}
 	}
 	if late && (create != nil || before != nil && !before.ended()) {
 		return

@@ -39,8 +39,8 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/actor/maker"
-	"github.com/limpet-games/limpet/rooms/internal/kind/mistake"
+	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
+	"github.com/limpet-games/limpet/rooms/internal/kind/lint"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -77,7 +77,7 @@ type Room struct {
 	creator      actor.Creator
 	expiresAt    time.Time // of an unloaded room; zero if it is kept
 	expiring     bool      // it was loaded for its end
-	made         maker.Request
+	made         creator.Request
 	wanted       bool // it stays even if it rejects its first player
 	unloaded     bool
 	down         bool                      // within CrashFor
@@ -113,7 +113,7 @@ func NewWith(t T, kind rooms.Kind, name string, labels map[string]string) *Room 
 	if err := errors.Join(wire.CheckName(name), wire.CheckLabels(labels)); err != nil {
 		t.Fatalf("%v", err)
 	}
-	rt.labels, rt.made = labels, maker.Request{By: maker.QuickPlay}
+	rt.labels, rt.made = labels, creator.Request{By: creator.QuickPlay}
 	rt.create()
 	return rt
 }
@@ -128,13 +128,13 @@ func checkKind(t T, kind rooms.Kind, all ...rooms.Kind) rooms.Kind {
 	if err := actor.Check(kind); err != nil {
 		t.Fatalf("%v", err)
 	}
-	if err := mistake.Refuse(checked, all, newWorld(t).now); err != nil {
+	if err := lint.Refuse(checked, all, newWorld(t).now); err != nil {
 		t.Fatalf("%v", err)
 	}
 	for _, field := range actor.Exposed(checked) {
 		t.Logf("a shared field looks private: %s", field)
 	}
-	for _, text := range mistake.Find(kind, all) {
+	for _, text := range lint.Find(kind, all) {
 		t.Logf("likely mistake in kind %s: %s", kind.Name, text)
 	}
 	return checked

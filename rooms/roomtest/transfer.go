@@ -7,7 +7,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/actor/maker"
+	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
 	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -51,7 +51,7 @@ func (rt *Room) findTarget(q transfer.TargetRequest) (wire.RoomID, error) {
 	before := w.byID[q.Room]
 	var create *creation
 	if !q.Existing {
-		create = &creation{Request: maker.Request{By: maker.Transfer, Settings: q.Settings, Public: !q.Private}, labels: q.Labels, request: q.ID}
+		create = &creation{Request: creator.Request{By: creator.Transfer, Settings: q.Settings, Public: !q.Private}, labels: q.Labels, request: q.ID}
 	}
 	target, err := w.open(q.Room, create)
 	if err != nil {

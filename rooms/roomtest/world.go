@@ -9,7 +9,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/actor/maker"
+	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -26,8 +26,8 @@ import (
 // A World must be used only from the test's goroutine.
 type World struct {
 	t      T
-	kinds  map[string]rooms.Kind // nil in the world of a lone room, from New
-	makers map[string]maker.Rule // by kind
+	kinds  map[string]rooms.Kind   // nil in the world of a lone room, from New
+	makers map[string]creator.Rule // by kind
 	now    time.Time
 	rooms  []*Room // in order of creation; closed ones stay
 	byID   map[wire.RoomID]*Room
@@ -68,13 +68,13 @@ func (w *World) serve(kinds []rooms.Kind) {
 func (w *World) addKinds(kinds []rooms.Kind) {
 	t := w.t
 	t.Helper()
-	w.kinds, w.makers = map[string]rooms.Kind{}, map[string]maker.Rule{}
+	w.kinds, w.makers = map[string]rooms.Kind{}, map[string]creator.Rule{}
 	for _, k := range kinds {
 		if _, twice := w.kinds[k.Name]; twice {
 			t.Fatalf("two kinds are named %s", k.Name)
 		}
 		w.kinds[k.Name] = checkKind(t, k, kinds...)
-		w.makers[k.Name] = maker.RuleOf(&k)
+		w.makers[k.Name] = creator.RuleOf(&k)
 	}
 }
 
@@ -107,7 +107,7 @@ func (w *World) Room(id string) *Room {
 	if rt := w.byID[wire.RoomID(id)]; rt != nil {
 		return rt
 	}
-	rt, err := w.open(wire.RoomID(id), &creation{Request: maker.Request{By: maker.Backend, Public: true}, byTest: true})
+	rt, err := w.open(wire.RoomID(id), &creation{Request: creator.Request{By: creator.Backend, Public: true}, byTest: true})
 	if err != nil {
 		w.t.Fatalf("create room %s: %v", id, err)
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// stayChecker checks the invariants of rooms/internal/actor/stay on the resume tokens that a player's tabs send and receive.
+// stayChecker checks the invariants of rooms/internal/actor/membership on the resume tokens that a player's tabs send and receive.
 // It knows what rooms have to infer: a redirect begins a stay, and any other token belongs to the stay of the token
 // that its connection has presented. The zero value is ready, and safe for concurrent use.
 type stayChecker struct {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/base/peer"
-	"github.com/limpet-games/limpet/rooms/internal/actor/maker"
+	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
 	"github.com/limpet-games/limpet/rooms/internal/save/commit"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -15,10 +15,10 @@ import (
 // from its first ticket on, as long as it is private.
 
 // setAccess applies Config.Access to a new room.
-func (r *Room) setAccess(a maker.Access) {
-	r.private = a != maker.Public
+func (r *Room) setAccess(a creator.Access) {
+	r.private = a != creator.Public
 	hasOwnDoor := r.cfg.Kind.PerUser || len(r.cfg.Kind.Names) > 0
-	if a >= maker.AwaitsTickets && !hasOwnDoor {
+	if a >= creator.AwaitsTickets && !hasOwnDoor {
 		r.ownSeating().Access = a
 	}
 }
@@ -37,17 +37,17 @@ func (r *Room) TicketIssued(now time.Time) commit.Promise {
 
 // requireTickets closes a room that awaits tickets to everybody else, and reports whether that is a change.
 func (r *Room) requireTickets() bool {
-	if r.seating.get().Access != maker.AwaitsTickets {
+	if r.seating.get().Access != creator.AwaitsTickets {
 		return false
 	}
-	r.seating.Access = maker.Ticketed
+	r.seating.Access = creator.Ticketed
 	r.commit.Changed()
 	return true
 }
 
 // noteTicket is for a ticket that is older than its room, or was issued while the room was unreachable.
 func (r *Room) noteTicket(claims []byte) {
-	if r.seating.get().Access == maker.AwaitsTickets && grantIn(claims).isTicket() {
+	if r.seating.get().Access == creator.AwaitsTickets && grantIn(claims).isTicket() {
 		r.requireTickets()
 	}
 }
@@ -77,7 +77,7 @@ func (r *Room) checkTicketFree(a *peer.Attach) *wire.Error {
 	return nil
 }
 
-func (r *Room) needsTickets() bool { return r.private && r.seating.get().Access == maker.Ticketed }
+func (r *Room) needsTickets() bool { return r.private && r.seating.get().Access == creator.Ticketed }
 
 // grant is the claim "limpet" of a token.
 type grant struct {

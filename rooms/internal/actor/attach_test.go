@@ -9,7 +9,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor/stay"
+	"github.com/limpet-games/limpet/rooms/internal/actor/membership"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -389,7 +389,7 @@ func TestTakeoverCanBeRetriedWithTheSameToken(t *testing.T) {
 // return, whose durable inputs the room no longer counts.
 func TestReplacedClientCannotResumeWithALostGeneration(t *testing.T) {
 	for _, why := range []peer.Why{peer.WhyResume, peer.WhyBehind} {
-		for _, gen := range []wire.Generation{2, 3, 2 + stay.LostGenerations, 3 + stay.LostGenerations} { // it may have skipped some too
+		for _, gen := range []wire.Generation{2, 3, 2 + membership.LostGenerations, 3 + membership.LostGenerations} { // it may have skipped some too
 			st := open(t, &script{}, nil)
 			st.joins(st.a, 1)
 			st.input(st.a, 1, 1, 1, "x")

@@ -6,7 +6,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/cooldown"
-	"github.com/limpet-games/limpet/rooms/internal/actor/maker"
+	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
 	"github.com/limpet-games/limpet/rooms/internal/kind/compat"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -24,7 +24,7 @@ type Config struct {
 	Labels      map[string]string // for a new room
 	Settings    []byte            // for a new room
 	Creator     Creator           // set if Settings are a player's
-	Access      maker.Access      // for a new room
+	Access      creator.Access    // for a new room
 	ByMessage   bool              // a message has asked for the new room
 	Request     wire.Instance     // ID of the request that created the room, for Room.HasReceipt; may be zero
 	Age         time.Duration     // of Saved

@@ -8,7 +8,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/internal/base/reason"
-	"github.com/limpet-games/limpet/rooms/internal/actor/stay"
+	"github.com/limpet-games/limpet/rooms/internal/actor/membership"
 	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -72,12 +72,12 @@ var errCreatorFirst = reason.With(&wire.Error{Code: wire.CodeBusy, RetryMS: 100,
 const creatorLead = 2 * time.Second
 
 // yieldsToCreator reports whether a new member has to wait until the creator has joined.
-func (r *Room) yieldsToCreator(id wire.MemberID, how stay.Outcome) bool {
+func (r *Room) yieldsToCreator(id wire.MemberID, how membership.Outcome) bool {
 	if !r.awaitsCreator() || r.isCreator(id) {
 		return false
 	}
 	s := r.seating
-	if how == stay.Join {
+	if how == membership.Join {
 		return r.wall.Before(s.FirstUntil.time())
 	}
 	s.rejoinFrom = cmp.Or(s.rejoinFrom, instantOf(r.wall.Add(creatorLead)))

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor/maker"
+	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
 	"github.com/limpet-games/limpet/rooms/internal/save/codec"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -44,7 +44,7 @@ func (d *Draft) ExportRuntime(at time.Time) json.RawMessage { return d.from.expo
 func (s *saved) exportRuntime(at time.Time) json.RawMessage {
 	x := Runtime{
 		Time: at.UTC(), Labels: s.Labels, Locked: s.Locked, Private: s.Private,
-		Seats: s.Seating.Max, Tickets: s.Seating.Access == maker.Ticketed,
+		Seats: s.Seating.Max, Tickets: s.Seating.Access == creator.Ticketed,
 		Members: map[wire.MemberID]string{}, Timers: map[string]time.Time{}, Alarms: map[string]time.Time{},
 	}
 	for _, m := range s.Members {
@@ -95,7 +95,7 @@ func (e Export) Checkpoint(k *rooms.Kind, seed uint64) (body []byte, lost Losses
 func (x Runtime) saved() *saved {
 	s := &saved{Format: extendedFormat, Stopped: true, Labels: x.Labels, Locked: x.Locked, Private: x.Private}
 	if s.Seating.Max = x.Seats; x.Tickets {
-		s.Seating.Access = maker.Ticketed
+		s.Seating.Access = creator.Ticketed
 	}
 	for _, id := range slices.Sorted(maps.Keys(x.Members)) {
 		s.Members = append(s.Members, savedMember{ID: id, User: x.Members[id], Gen: 1, Instance: make([]byte, len(wire.Instance{}))})

@@ -9,7 +9,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/admit"
-	"github.com/limpet-games/limpet/rooms/internal/actor/stay"
+	"github.com/limpet-games/limpet/rooms/internal/actor/membership"
 	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/wire"
@@ -164,7 +164,7 @@ func (r destination) joinGroup(e *mail.Event, g *joiningGroup) ([]byte, error) {
 }
 
 // addNewcomer adds a disconnected member, without calling the handler.
-func (r destination) addNewcomer(x transfer.GroupMember, claims []byte, n stay.Number, e *mail.Event, hold time.Duration) *member {
+func (r destination) addNewcomer(x transfer.GroupMember, claims []byte, n membership.Number, e *mail.Event, hold time.Duration) *member {
 	if t := r.transfers.out.Of(x.ID); t != nil && !t.Joined {
 		r.transfers.out.Drop(x.ID)
 	}
@@ -198,7 +198,7 @@ func (r *Room) leaveReason(m *member, why rooms.Reason) rooms.Reason {
 func (r destination) returnGroup(g *joiningGroup) {
 	var left []*member
 	for _, m := range g.members {
-		n := stay.Number(m.gen) // it has had no connection
+		n := membership.Number(m.gen) // it has had no connection
 		if !m.gone {
 			r.removeMember(m)
 			left = append(left, m)

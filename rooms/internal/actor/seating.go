@@ -5,7 +5,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor/maker"
+	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
 	"github.com/limpet-games/limpet/rooms/internal/save/commit"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -26,9 +26,9 @@ type savedSeating struct {
 	Max     int           `cbor:"1,keyasint,omitempty"` // 0 for the kind's MaxMembers
 	Creator wire.MemberID `cbor:"2,keyasint,omitempty"` // the player who has created the room with settings
 	// FirstUntil is the time until which only Creator may join. It is 0 once anybody has.
-	FirstUntil instant      `cbor:"3,keyasint,omitempty"`
-	Access     maker.Access `cbor:"4,keyasint,omitempty"` // only if it is about tickets
-	Settings   peer.Digest  `cbor:"9,keyasint,omitempty"` // of Creator's settings
+	FirstUntil instant        `cbor:"3,keyasint,omitempty"`
+	Access     creator.Access `cbor:"4,keyasint,omitempty"` // only if it is about tickets
+	Settings   peer.Digest    `cbor:"9,keyasint,omitempty"` // of Creator's settings
 }
 
 // get returns the saved part of s, which may be nil.

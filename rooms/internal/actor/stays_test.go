@@ -9,7 +9,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor/stay"
+	"github.com/limpet-games/limpet/rooms/internal/actor/membership"
 	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
 	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
@@ -31,7 +31,7 @@ var tourSteps = []struct {
 	{"settle", (*tour).settle},
 }
 
-// After every sequence of steps the client reaches its member, and the invariants of package stay hold throughout.
+// After every sequence of steps the client reaches its member, and the invariants of package membership hold throughout.
 func TestEveryShortTourKeepsTheMember(t *testing.T) {
 	for name, c := range map[string]struct {
 		durability rooms.Durability
@@ -320,7 +320,7 @@ func (w *tour) follow(f zoneFrame) {
 // flap follows all redirects, and reconnects more often than the slack of two transfers allows for.
 func (w *tour) flap() {
 	before := len(w.issued)
-	for range 2*stay.Slack + 8 {
+	for range 2*membership.Slack + 8 {
 		w.connect(2)
 	}
 	w.issued = append(w.issued[:before], w.token)

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/limpet-games/limpet/internal/base/peer"
-	"github.com/limpet-games/limpet/rooms/internal/actor/stay"
+	"github.com/limpet-games/limpet/rooms/internal/actor/membership"
 	"github.com/limpet-games/limpet/rooms/internal/actor/stream"
 	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
 	"github.com/limpet-games/limpet/wire"
@@ -65,7 +65,7 @@ func (r *Room) departedPosition(a *peer.Attach) wire.Attach {
 // attachToRedirect attaches a transferred member just long enough to send the
 // results of its last inputs and the redirect.
 func (r *Room) attachToRedirect(p Port, a peer.Attach, t *transfer.Redirect, last *transfer.LastInputs) {
-	w := peer.Who{Handle: p.Handle(), Member: a.Member, Generation: stay.NextGeneration(&a)}
+	w := peer.Who{Handle: p.Handle(), Member: a.Member, Generation: membership.NextGeneration(&a)}
 	at := wire.Attach{How: wire.HowGap, Seq: r.seq, Count: last.Count, Applied: last.Applied, Durable: last.Applied}
 	if a.At != (wire.Position{}) && !r.descends(a.At) {
 		at.How = wire.HowRewound

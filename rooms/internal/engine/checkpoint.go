@@ -9,7 +9,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/sys/fault"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/save/rewrite"
+	"github.com/limpet-games/limpet/rooms/internal/save/recentwrites"
 	"github.com/limpet-games/limpet/rooms/internal/save/saving"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -189,7 +189,7 @@ func (r *room) confirmSave(now time.Time, why saving.Reason) {
 	if r.actor.Dirty() {
 		s.changed = s.EncodedAt()
 	}
-	s.safeAt = r.host.rewrites.Uptime() + rewrite.Window
+	s.safeAt = r.host.rewrites.Uptime() + recentwrites.Window
 	fault.Point("save.before-ack")
 	if s.becomesBase {
 		s.base.Stored(now.Sub(r.began), int(r.calls.cost.stored.Load()), s.cut.StateVersion())

@@ -4,14 +4,14 @@ import (
 	"context"
 	"time"
 
-	"github.com/limpet-games/limpet/rooms/internal/save/rewrite"
+	"github.com/limpet-games/limpet/rooms/internal/save/recentwrites"
 	"github.com/limpet-games/limpet/rooms/internal/save/saving"
 	"github.com/limpet-games/limpet/wire"
 )
 
 // registerCheckpoints makes live rooms repeat their checkpoints, from memory.
-func registerCheckpoints(cfg *Config, rewrites *rewrite.Scheduler, table *roomTable) *rewrite.Log[wire.RoomID, wire.RoomID] {
-	return rewrite.Register[wire.RoomID](rewrites, rewrite.Kind[wire.RoomID]{
+func registerCheckpoints(cfg *Config, rewrites *recentwrites.Scheduler, table *roomTable) *recentwrites.Log[wire.RoomID, wire.RoomID] {
+	return recentwrites.Register[wire.RoomID](rewrites, recentwrites.Kind[wire.RoomID]{
 		Name: "checkpoints", Delay: cfg.beatInterval(),
 		Repeat: func(_ context.Context, ids []wire.RoomID) error {
 			for _, id := range ids {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/save/rewrite"
+	"github.com/limpet-games/limpet/rooms/internal/save/recentwrites"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -59,7 +59,7 @@ func TestPeriodicCheckpointsSkipPoorCompression(t *testing.T) {
 				if compressed != c.compressed {
 					t.Errorf("%d of %d checkpoints are compressed, want %d", compressed, saves, c.compressed)
 				}
-				time.Sleep(2 * rewrite.Window)
+				time.Sleep(2 * recentwrites.Window)
 				if h.stop(); !isCompressed() {
 					t.Error("the checkpoint of the unloaded room is not compressed")
 				}
@@ -81,7 +81,7 @@ func TestSavedRoomNeedsNoStoreToStop(t *testing.T) {
 			p.moves(n, n)
 			p.waitAck(t, wire.Input(n), wire.Input(n))
 		}
-		time.Sleep(2 * rewrite.Window)
+		time.Sleep(2 * recentwrites.Window)
 		v.fail(snapshot.ErrUnknown)
 		if h.stop(); bytes.Contains(log.Bytes(), []byte("failed to save")) {
 			t.Errorf("a saved room is reported as unsaved:\n%s", &log)

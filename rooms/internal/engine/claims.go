@@ -14,10 +14,10 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/base/sys/retry"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor/maker"
+	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
 	"github.com/limpet-games/limpet/rooms/internal/save/batch"
-	"github.com/limpet-games/limpet/rooms/internal/save/rewrite"
+	"github.com/limpet-games/limpet/rooms/internal/save/recentwrites"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/shard"
 	"github.com/limpet-games/limpet/wire"
@@ -60,7 +60,7 @@ type claimer struct {
 	neighbors    *neighborRooms
 }
 
-func newClaimer(cfg *Config, l *lease.Lease, table *roomTable, outage func() *shard.Outage, rewrites *rewrite.Scheduler) *claimer {
+func newClaimer(cfg *Config, l *lease.Lease, table *roomTable, outage func() *shard.Outage, rewrites *recentwrites.Scheduler) *claimer {
 	store, queue := cfg.Store, cfg.MaxActivations
 	cl := &claimer{
 		cfg: cfg, log: cfg.Log, lease: l, table: table, outage: outage, receipts: store,
@@ -97,8 +97,8 @@ func newNonce() snapshot.Nonce {
 type grant struct {
 	snapshot.ClaimResult
 	holder  snapshot.Holder
-	made    directory.Made // labels and settings, if the claim creates the room
-	request maker.Request  // for a room that is created
+	made    directory.Made  // labels and settings, if the claim creates the room
+	request creator.Request // for a room that is created
 
 	imported *stateImport // if the claim is for an import
 	progress *progress    // of the room's start; may be nil
@@ -106,7 +106,7 @@ type grant struct {
 
 // isMade reports whether the room starts with something from its creation that must not be lost: labels, settings, or that it is public.
 func (g *grant) isMade() bool {
-	return g.Data == nil && len(g.Journal.Entries) == 0 && (g.made.Lasting() || g.request.Access() == maker.Public)
+	return g.Data == nil && len(g.Journal.Entries) == 0 && (g.made.Lasting() || g.request.Access() == creator.Public)
 }
 
 // claim claims a room, retrying until the store responds or ctx is done. Retries carry the same nonce, so a claim whose

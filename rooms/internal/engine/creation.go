@@ -9,7 +9,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor/maker"
+	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
 	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
 	"github.com/limpet-games/limpet/rooms/internal/manage/stored"
 	"github.com/limpet-games/limpet/snapshot"
@@ -19,22 +19,22 @@ import (
 // This file decides who may create a room. That is up to hosts, because gateways do not know the kinds.
 
 // requestOf tells who asks for a room. The backend and other rooms always send a Made.
-func requestOf(made *directory.Made) maker.Request {
+func requestOf(made *directory.Made) creator.Request {
 	if made == nil {
-		return maker.Request{By: maker.Join}
+		return creator.Request{By: creator.Join}
 	}
-	q := maker.Request{By: maker.Backend, Settings: made.Settings, Public: made.Public, HasState: made.ForRestore}
+	q := creator.Request{By: creator.Backend, Settings: made.Settings, Public: made.Public, HasState: made.ForRestore}
 	switch {
 	case made.ByPlayer():
-		q.By, q.Named = maker.Player, made.Creator.Named
+		q.By, q.Named = creator.Player, made.Creator.Named
 	case transfer.IsRequestID(made.ID):
-		q.By, q.Public = maker.Transfer, !made.Private
+		q.By, q.Public = creator.Transfer, !made.Private
 	case made.By != "":
-		q.By = maker.QuickPlay
+		q.By = creator.QuickPlay
 	case made.ByMessage:
-		q.By = maker.Message
+		q.By = creator.Message
 	case made.After != 0:
-		q.By = maker.Ticket
+		q.By = creator.Ticket
 	}
 	return q
 }
@@ -48,7 +48,7 @@ func (h *Host) allowedMode(id wire.RoomID, mode wire.Mode, made *directory.Made)
 	}
 	forbidden, matchmade := h.makers[k.Name].Check(q), made != nil && made.By != ""
 	switch {
-	case q.By == maker.Player && forbidden != nil:
+	case q.By == creator.Player && forbidden != nil:
 		return mode, nil, forbidden
 	case len(k.Names) > 0:
 		mode, err = globalMode(k, id, mode)
@@ -59,7 +59,7 @@ func (h *Host) allowedMode(id wire.RoomID, mode wire.Mode, made *directory.Made)
 		return mode, nil, nil
 	case matchmade && forbidden.Code == wire.CodeNoRoom:
 		return mode, nil, wire.Refuse(wire.CodeNoRoom, "no room is open")
-	case matchmade, mode == wire.ModeCreate && q.By == maker.Backend:
+	case matchmade, mode == wire.ModeCreate && q.By == creator.Backend:
 		return mode, nil, forbidden
 	case mode == wire.ModeCreate:
 		return mode, nil, wire.Refuse(wire.CodeUnauthorized, strings.TrimPrefix(forbidden.Text, "no such room, and "))
@@ -72,7 +72,7 @@ func (h *Host) allowedMode(id wire.RoomID, mode wire.Mode, made *directory.Made)
 // mayComplete reports whether a request may start a room whose record has no state.
 func (h *Host) mayComplete(f *pendingActivation) bool {
 	rule := h.makers[f.kind.Name]
-	return rule.Check(requestOf(f.made)) == nil || rule.Check(maker.Request{By: maker.Join}) == nil
+	return rule.Check(requestOf(f.made)) == nil || rule.Check(creator.Request{By: creator.Join}) == nil
 }
 
 // globalMode is allowedMode for a kind with Names. Rooms that an earlier build has created under other names can still be joined.

@@ -11,7 +11,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/sys/fault"
 	"github.com/limpet-games/limpet/rooms/internal/engine/claim"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
-	"github.com/limpet-games/limpet/rooms/internal/save/rewrite"
+	"github.com/limpet-games/limpet/rooms/internal/save/recentwrites"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -240,7 +240,7 @@ func (r *room) runCallbacks(under snapshot.ClaimResult, timeout time.Duration) {
 			r.log().Warn().Err(err).Int("functions", r.actor.Waiting()).Msg("pending Durable callbacks dropped")
 			return
 		}
-		r.save.safeAt = r.host.rewrites.Uptime() + rewrite.Window
+		r.save.safeAt = r.host.rewrites.Uptime() + recentwrites.Window
 		r.actor.Saved(time.Now(), r.save.cut)
 	}
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/callstats"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/admit"
-	"github.com/limpet-games/limpet/rooms/internal/actor/maker"
+	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
 	"github.com/limpet-games/limpet/rooms/internal/engine/balance"
 	"github.com/limpet-games/limpet/rooms/internal/engine/builds"
 	"github.com/limpet-games/limpet/rooms/internal/engine/drain"
@@ -28,7 +28,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/manage/retention"
 	"github.com/limpet-games/limpet/rooms/internal/manage/stored"
 	"github.com/limpet-games/limpet/rooms/internal/save/batch"
-	"github.com/limpet-games/limpet/rooms/internal/save/rewrite"
+	"github.com/limpet-games/limpet/rooms/internal/save/recentwrites"
 	"github.com/limpet-games/limpet/rooms/internal/save/saving"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -55,7 +55,7 @@ type Host struct {
 	cfg     Config // the parts point to it
 	log     zerolog.Logger
 	kinds   map[string]*rooms.Kind
-	makers  map[string]maker.Rule // by kind
+	makers  map[string]creator.Rule // by kind
 	metrics *metrics
 	clock   *clock.Clock
 	seed    maphash.Seed // for spread
@@ -78,8 +78,8 @@ type Host struct {
 	gone      *stored.GoneCheck
 	retention *retention.Service
 
-	rewrites    *rewrite.Scheduler
-	checkpoints *rewrite.Log[wire.RoomID, wire.RoomID] // of live rooms
+	rewrites    *recentwrites.Scheduler
+	checkpoints *recentwrites.Log[wire.RoomID, wire.RoomID] // of live rooms
 }
 
 var _ directory.Host = (*Host)(nil)
@@ -95,9 +95,9 @@ func New(cfg Config) (*Host, error) {
 		return nil, err
 	}
 	h := &Host{cfg: cfg, log: cfg.Log, kinds: kinds, seed: maphash.MakeSeed(), table: newRoomTable(cfg.Alarms)}
-	h.makers = make(map[string]maker.Rule, len(kinds))
+	h.makers = make(map[string]creator.Rule, len(kinds))
 	for name, k := range kinds {
-		h.makers[name] = maker.RuleOf(k)
+		h.makers[name] = creator.RuleOf(k)
 	}
 	if h.Versions, err = newVersions(&h.cfg, kinds, h.table); err != nil {
 		return nil, err
@@ -153,7 +153,7 @@ func (h *Host) initStore() {
 		lc.Inherited, lc.Taken = in.Lease, in.Leases
 	}
 	h.Health, h.lease = health, lease.New(lc)
-	h.rewrites = rewrite.New(cfg.beatInterval(), h.log)
+	h.rewrites = recentwrites.New(cfg.beatInterval(), h.log)
 	h.checkpoints = registerCheckpoints(cfg, h.rewrites, h.table)
 	h.claims = newClaimer(cfg, h.lease, h.table, health.shards.Load, h.rewrites)
 	h.claims.loss = health.loss

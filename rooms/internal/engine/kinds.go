@@ -8,7 +8,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/kind/mistake"
+	"github.com/limpet-games/limpet/rooms/internal/kind/lint"
 )
 
 // checkKinds validates kinds, fills in their defaults and indexes them by name.
@@ -17,7 +17,7 @@ func checkKinds(all []rooms.Kind, log *zerolog.Logger) (map[string]*rooms.Kind, 
 	for _, given := range all {
 		k, err := given.Checked()
 		if err == nil {
-			err = mistake.Refuse(k, all, time.Now())
+			err = lint.Refuse(k, all, time.Now())
 		}
 		if err != nil {
 			return nil, fmt.Errorf("room host: %w", err)
@@ -47,7 +47,7 @@ func KindWarnings(given, k rooms.Kind, all []rooms.Kind) (texts []string) {
 	for _, method := range actor.Uncalled(k) {
 		texts = append(texts, "a handler method is never called, because it is not "+method)
 	}
-	for _, text := range mistake.Find(given, all) {
+	for _, text := range lint.Find(given, all) {
 		texts = append(texts, "likely mistake: "+text)
 	}
 	return texts

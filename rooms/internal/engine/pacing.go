@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/base/peer"
-	"github.com/limpet-games/limpet/rooms/internal/engine/phase"
+	"github.com/limpet-games/limpet/rooms/internal/engine/tickphase"
 )
 
 // This file saves wake-ups and link writes for rooms that tick often. Such a room moves its ticks to the phase that the
@@ -29,7 +29,7 @@ const (
 
 // pacing is the state of a room whose ticks are frequent. The room's loop owns it.
 type pacing struct {
-	seat       phase.Seat
+	seat       tickphase.Seat
 	inputsWait bool      // as last passed to letInputsWait
 	answeredAt time.Time // when an input last produced output immediately
 
@@ -66,7 +66,7 @@ func (r *room) pace(began time.Time) {
 	planned := false
 	if n := int(ran - p.ran); n > 0 {
 		p.ran, p.ticks = ran, p.ticks+n
-		p.spent += min(time.Since(began), time.Duration(n)*2*phase.Limit) // one stall must not separate the rooms
+		p.spent += min(time.Since(began), time.Duration(n)*2*tickphase.Limit) // one stall must not separate the rooms
 		if planned = began.Sub(p.plannedAt) >= planEvery; planned {
 			r.plan(began)
 		}
@@ -80,7 +80,7 @@ func (r *room) pace(began time.Time) {
 	r.letInputsWait(worthWaiting && began.Sub(p.answeredAt) > tickOnlyAfter)
 	inPhase := p.offset == p.target
 	takesBatches := r.box.maxInputs >= minBatchEvents && r.box.maxBytes >= minBatchBytes
-	readInTime := r.gatewayCost() <= phase.Budget // a gateway has only peer.DeadlineLead to read a batch
+	readInTime := r.gatewayCost() <= tickphase.Budget // a gateway has only peer.DeadlineLead to read a batch
 	batches := p.inputsWait && inPhase && takesBatches && readInTime
 	if planned || batches != p.batches {
 		p.batches = batches
@@ -127,7 +127,7 @@ func (r *room) plan(now time.Time) {
 	if !r.kind.Durability.Journaled() {
 		cost := p.spent/time.Duration(p.ticks) + r.gatewayCost()
 		due, every := r.actor.NextTick()
-		p.target, p.light = r.host.table.phases.Place(&p.seat, due, every, cost), cost <= phase.Budget
+		p.target, p.light = r.host.table.phases.Place(&p.seat, due, every, cost), cost <= tickphase.Budget
 	}
 	p.busy = r.stats.inputs-p.inputs >= busyInputs*uint64(p.ticks)
 	p.spent, p.ticks, p.plannedAt, p.inputs = 0, 0, now, r.stats.inputs

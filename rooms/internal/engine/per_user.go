@@ -6,7 +6,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor/maker"
+	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -54,7 +54,7 @@ func (c *Config) createsTarget(p *mail.Packet) bool {
 	kind := p.To.Room.Kind()
 	for _, kinds := range [][]rooms.Kind{c.Kinds, c.Served} {
 		if i := slices.IndexFunc(kinds, func(k rooms.Kind) bool { return k.Name == kind }); i >= 0 {
-			return maker.ByPacket(&kinds[i], p)
+			return creator.ByPacket(&kinds[i], p)
 		}
 	}
 	_, perUser := c.kindInfo(kind)

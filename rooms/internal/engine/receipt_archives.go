@@ -17,7 +17,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/sys/metric"
 	"github.com/limpet-games/limpet/internal/base/sys/retry"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/save/rewrite"
+	"github.com/limpet-games/limpet/rooms/internal/save/recentwrites"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -35,7 +35,7 @@ const (
 
 	archiveSweepInterval = 10 * time.Second
 	// archiveLinger is how much of the store's uptime an unused archive stays in memory, for repairs.
-	archiveLinger        = 2 * rewrite.Window
+	archiveLinger        = 2 * recentwrites.Window
 	maxConcurrentRepairs = 16
 )
 
@@ -46,8 +46,8 @@ type receiptArchives struct {
 	log   zerolog.Logger
 	live  func(wire.RoomID) bool // reports whether a room runs here
 
-	rewrites *rewrite.Scheduler
-	written  *rewrite.Log[uint64, writtenBatch] // by ID
+	rewrites *recentwrites.Scheduler
+	written  *recentwrites.Log[uint64, writtenBatch] // by ID
 
 	maxRoomBytes, maxHostBytes int64
 
@@ -65,7 +65,7 @@ type writtenBatch struct {
 	room wire.RoomID
 }
 
-func newReceiptArchives(cfg *Config, clock *clock.Clock, rewrites *rewrite.Scheduler, live func(wire.RoomID) bool) *receiptArchives {
+func newReceiptArchives(cfg *Config, clock *clock.Clock, rewrites *recentwrites.Scheduler, live func(wire.RoomID) bool) *receiptArchives {
 	f := factory{cfg.Metrics}
 	s := &receiptArchives{
 		store: cfg.Store, clock: clock, log: cfg.Log, live: live, rewrites: rewrites,
@@ -76,7 +76,7 @@ func newReceiptArchives(cfg *Config, clock *clock.Clock, rewrites *rewrite.Sched
 		discarded: f.counter("limpet_command_keys_discarded_total",
 			"Idempotency keys of closing rooms that could not be stored."),
 	}
-	s.written = rewrite.Register[uint64](rewrites, rewrite.Kind[writtenBatch]{
+	s.written = recentwrites.Register[uint64](rewrites, recentwrites.Kind[writtenBatch]{
 		Name: "idempotency keys", Repeat: s.repeat, RepeatAll: s.repair, BatchSize: 1, Concurrency: maxConcurrentRepairs,
 	})
 	f.add(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "limpet_command_keys_bytes",

@@ -12,7 +12,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
 	"github.com/limpet-games/limpet/rooms/internal/save/batch"
-	"github.com/limpet-games/limpet/rooms/internal/save/rewrite"
+	"github.com/limpet-games/limpet/rooms/internal/save/recentwrites"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -24,7 +24,7 @@ type recentWrites struct {
 	lease    func() snapshot.Holder // holds a room while it is written
 	released snapshot.Holder        // holds it afterwards
 	log      zerolog.Logger
-	kept     *rewrite.Log[wire.RoomID, recentWrite]
+	kept     *recentwrites.Log[wire.RoomID, recentWrite]
 }
 
 // recentWrite is a checkpoint, or a tombstone if its Seq is 0.
@@ -33,9 +33,9 @@ type recentWrite struct {
 	marker *snapshot.ReceiptBatch // of a tombstone whose room was never used
 }
 
-func newRecentWrites(cfg *Config, rewrites *rewrite.Scheduler, holder func() snapshot.Holder) *recentWrites {
+func newRecentWrites(cfg *Config, rewrites *recentwrites.Scheduler, holder func() snapshot.Holder) *recentWrites {
 	w := &recentWrites{store: cfg.Store, lease: holder, released: lease.Released(cfg.Node), log: cfg.Log}
-	w.kept = rewrite.Register[wire.RoomID](rewrites, rewrite.Kind[recentWrite]{
+	w.kept = recentwrites.Register[wire.RoomID](rewrites, recentwrites.Kind[recentWrite]{
 		Name: "last writes of rooms", Repeat: w.repeat, BatchSize: 32, Concurrency: batch.Concurrency,
 		Supersedes: func(kept, added recentWrite) bool { return kept.Claim.Epoch > added.Claim.Epoch },
 		Size:       func(write recentWrite) int { return len(write.Data) },

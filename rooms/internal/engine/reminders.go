@@ -19,7 +19,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
 	"github.com/limpet-games/limpet/rooms/internal/engine/reminder"
 	"github.com/limpet-games/limpet/rooms/internal/save/batch"
-	"github.com/limpet-games/limpet/rooms/internal/save/rewrite"
+	"github.com/limpet-games/limpet/rooms/internal/save/recentwrites"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -54,7 +54,7 @@ type reminders struct {
 }
 
 func newReminders(cfg *Config, clock *clock.Clock, kinds map[string]*rooms.Kind, table *roomTable, health *StoreHealth,
-	rewrites *rewrite.Scheduler, starter roomStarter, loads *batch.Batcher[wire.RoomID, snapshot.LoadResult]) *reminders {
+	rewrites *recentwrites.Scheduler, starter roomStarter, loads *batch.Batcher[wire.RoomID, snapshot.LoadResult]) *reminders {
 	m := &reminders{
 		cfg: cfg, log: cfg.Log, clock: clock, kinds: kinds, table: table, health: health, starter: starter, loads: loads,
 		runner: newTaskRunner(cfg.Metrics, kinds, cfg.WithholdTask), store: cfg.Store, slots: make(chan struct{}, cfg.maxReminded),

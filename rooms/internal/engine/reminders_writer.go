@@ -10,7 +10,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/rooms/internal/save/batch"
-	"github.com/limpet-games/limpet/rooms/internal/save/rewrite"
+	"github.com/limpet-games/limpet/rooms/internal/save/recentwrites"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/shard"
 	"github.com/limpet-games/limpet/wire"
@@ -33,7 +33,7 @@ type reminderWriter struct {
 
 	outage  func() *shard.Outage
 	uptime  func() time.Duration // of the store
-	written *rewrite.Log[*reminderEntry, *reminderEntry]
+	written *recentwrites.Log[*reminderEntry, *reminderEntry]
 
 	mu      sync.Mutex
 	entries map[remindedOf]*reminderEntry // guarded by mu, as are the entries themselves
@@ -43,7 +43,7 @@ type reminderWriter struct {
 	blocked         []*reminderEntry // their shard is down; they are tried again at the next sweep; guarded by mu
 }
 
-func newReminderWriter(store snapshot.Reminders, now func() time.Time, outage func() *shard.Outage, rewrites *rewrite.Scheduler,
+func newReminderWriter(store snapshot.Reminders, now func() time.Time, outage func() *shard.Outage, rewrites *recentwrites.Scheduler,
 	log zerolog.Logger) *reminderWriter {
 	w := &reminderWriter{
 		store: store, now: now, outage: outage, uptime: rewrites.Uptime, wake: make(chan struct{}, 1),
@@ -51,7 +51,7 @@ func newReminderWriter(store snapshot.Reminders, now func() time.Time, outage fu
 		rejections: newRejections(log, "store rejects reminders: rooms with new alarms, tasks or messages are not saved"),
 	}
 	// On every store, because a call that timed out can overwrite a later one of the same version.
-	w.written = rewrite.Register[*reminderEntry](rewrites, rewrite.Kind[*reminderEntry]{
+	w.written = recentwrites.Register[*reminderEntry](rewrites, recentwrites.Kind[*reminderEntry]{
 		Name: "reminders", Repeat: w.repeat, RepeatAll: w.repeatAll, Always: true, Delay: remindInterval,
 	})
 	return w
@@ -373,11 +373,11 @@ func (w *reminderWriter) sweep() {
 		switch age := uptime - e.since; {
 		case e.held && e.At.Before(now.Add(remindAhead/2)):
 			w.queueLocked(e)
-		case e.held && !e.checked && age >= rewrite.Window: // no renewal repairs a write that a very late one has overwritten
+		case e.held && !e.checked && age >= recentwrites.Window: // no renewal repairs a write that a very late one has overwritten
 			e.checked = true
 			w.queueLocked(e)
 		case e.held, e.dirty:
-		case age > 2*rewrite.Window, age > rewrite.Window && !e.At.After(now): // an unloaded room is written after its reminder
+		case age > 2*recentwrites.Window, age > recentwrites.Window && !e.At.After(now): // an unloaded room is written after its reminder
 			delete(w.entries, key)
 		default:
 			spare, bytes = append(spare, e), bytes+reminderOverhead+len(e.Data)

@@ -17,7 +17,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/actor/maker"
+	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
 	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
 	"github.com/limpet-games/limpet/rooms/internal/save/saving"
 	"github.com/limpet-games/limpet/snapshot"
@@ -65,9 +65,9 @@ type startState struct {
 	successor      bool          // that instance ran in this process
 	maxTransit     time.Duration // maximum time that migrationState can have been in flight; 0 if unknown
 	journal        snapshot.Journal
-	progress       *progress      // of the recovery from journal; may be nil
-	made           directory.Made // of a room that is created
-	request        maker.Request  // likewise
+	progress       *progress       // of the recovery from journal; may be nil
+	made           directory.Made  // of a room that is created
+	request        creator.Request // likewise
 }
 
 // newRoom creates an instance without running its loop. It decodes the state and calls the handler's Start.

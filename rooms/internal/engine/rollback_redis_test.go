@@ -12,7 +12,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
-	"github.com/limpet-games/limpet/rooms/internal/save/rewrite"
+	"github.com/limpet-games/limpet/rooms/internal/save/recentwrites"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/redisstore"
 	"github.com/limpet-games/limpet/snapshot/storetest"
@@ -44,7 +44,7 @@ func TestLastWritesAreRepeatedOnRedis(t *testing.T) {
 				t.Fatal(err)
 			}
 			cfg := &Config{Node: lease.NodeOf(holder), Store: store}
-			hosts[n] = newRecentWrites(cfg, rewrite.New(time.Second, zerolog.Nop()), func() snapshot.Holder { return holder })
+			hosts[n] = newRecentWrites(cfg, recentwrites.New(time.Second, zerolog.Nop()), func() snapshot.Holder { return holder })
 			hosts[n].addCheckpoint(snapshot.SaveRequest{Claim: c, Seq: 2, Data: last})
 		}
 		for _, lose := range []bool{false, true, true} {

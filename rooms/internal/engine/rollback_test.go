@@ -12,7 +12,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/save/rewrite"
+	"github.com/limpet-games/limpet/rooms/internal/save/recentwrites"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/test/support/memstore"
 	"github.com/limpet-games/limpet/test/support/wait"
@@ -206,7 +206,7 @@ func TestRoomThatUnloadsAfterALongOutageRepeatsItsCheckpoint(t *testing.T) {
 		before := w.mem.Snapshot()
 		w.write(h, "first")
 		v.fail(errors.New("connection refused"))
-		time.Sleep(3 * rewrite.Window)
+		time.Sleep(3 * recentwrites.Window)
 		w.mem.Rollback(before)
 		h.table.find(ledger).kill(errIdle)
 		synctest.Wait()
@@ -330,7 +330,7 @@ func TestRollbackAndOutage(t *testing.T) {
 			}
 			w.hosts[0].store.fail(errDown)
 			w.hosts[1].store.fail(errDown)
-			time.Sleep(3 * rewrite.Window)
+			time.Sleep(3 * recentwrites.Window)
 			if outageFirst {
 				w.mem.Rollback(before)
 			}

@@ -12,7 +12,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/cluster/history"
 	"github.com/limpet-games/limpet/internal/base/sys/fault"
 	"github.com/limpet-games/limpet/internal/base/sys/timer"
-	"github.com/limpet-games/limpet/rooms/internal/save/rewrite"
+	"github.com/limpet-games/limpet/rooms/internal/save/recentwrites"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/shard"
 	"github.com/limpet-games/limpet/snapshot/storeloss"
@@ -27,7 +27,7 @@ const (
 // storeHeartbeat detects a store that has lost this host's writes. The host writes an increasing number. The store
 // responds with the last number that it has, and with its mark (the store ID). A flushed or replaced store has a
 // different mark. After a restart or Redis failover that lost writes, it has an older number or a different server. In
-// each case package rewrite repeats the writes, and new claims wait for a while.
+// each case package recentwrites repeats the writes, and new claims wait for a while.
 type storeHeartbeat struct {
 	cfg      *Config
 	log      zerolog.Logger
@@ -36,7 +36,7 @@ type storeHeartbeat struct {
 	table    *roomTable
 	health   *StoreHealth
 	claims   *claimer
-	rewrites *rewrite.Scheduler
+	rewrites *recentwrites.Scheduler
 	budget   *saveBudget
 	onLoss   func(what string) // called when the store has lost data, or may have
 
@@ -155,7 +155,7 @@ func (b *storeHeartbeat) beat(ctx context.Context) error {
 	if lost != "" {
 		b.onLoss(lost)
 	}
-	b.rewrites.Beat(rewrite.Heartbeat{Sent: sent, Anonymous: got.Server == "", Rollback: lost != "", Partial: partial || isInterim})
+	b.rewrites.Beat(recentwrites.Heartbeat{Sent: sent, Anonymous: got.Server == "", Rollback: lost != "", Partial: partial || isInterim})
 	return err
 }
 
@@ -170,11 +170,11 @@ type repeatedBeats struct {
 
 type ackedBeat struct {
 	n  uint64
-	at time.Duration // see [rewrite.Scheduler.Uptime]
+	at time.Duration // see [recentwrites.Scheduler.Uptime]
 }
 
 func (r *repeatedBeats) add(n uint64, uptime time.Duration) {
-	for len(r.recent) > 0 && uptime-r.recent[0].at > rewrite.Window {
+	for len(r.recent) > 0 && uptime-r.recent[0].at > recentwrites.Window {
 		r.before, r.recent = r.recent[0].n, r.recent[1:]
 	}
 	if last := len(r.recent) - 1; last < 0 || r.recent[last].at != uptime { // it stands still while a shard is down

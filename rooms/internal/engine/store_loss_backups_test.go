@@ -10,7 +10,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/base/sys/retry"
-	"github.com/limpet-games/limpet/rooms/internal/save/rewrite"
+	"github.com/limpet-games/limpet/rooms/internal/save/recentwrites"
 	"github.com/limpet-games/limpet/snapshot/storeloss"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -150,7 +150,7 @@ func TestOnlyLiveRoomsOutlastAnOlderStore(t *testing.T) {
 		h := b.start("a")
 		_, p, _ := joined(b.T, h, "tally/live")
 		back := b.image()
-		time.Sleep(2 * rewrite.Window)
+		time.Sleep(2 * recentwrites.Window)
 		p.moves(1, 3)
 		p.waitAck(b.T, 3, 3)
 		back()

@@ -8,7 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"github.com/limpet-games/limpet/rooms/internal/save/rewrite"
+	"github.com/limpet-games/limpet/rooms/internal/save/recentwrites"
 	"github.com/limpet-games/limpet/snapshot"
 )
 
@@ -20,7 +20,7 @@ func TestOnlyShortRollbacksCountAsRecoveries(t *testing.T) {
 		label   string
 	}{
 		"short":          {lost: 3 * time.Second, want: 1},
-		"long":           {lost: rewrite.Window + 2*time.Second, label: "old_writes"},
+		"long":           {lost: recentwrites.Window + 2*time.Second, label: "old_writes"},
 		"writes evicted": {lost: 3 * time.Second, evicted: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -28,10 +28,10 @@ func TestOnlyShortRollbacksCountAsRecoveries(t *testing.T) {
 				mem := newMemStore()
 				h := start(t, mem, "a#1", tallyKind())
 				evict := func() {
-					h.claims.recentWrites.addCheckpoint(snapshot.SaveRequest{Data: make([]byte, rewrite.MaxBytes)})
+					h.claims.recentWrites.addCheckpoint(snapshot.SaveRequest{Data: make([]byte, recentwrites.MaxBytes)})
 				}
 				evict() // too long ago to matter
-				time.Sleep(2 * rewrite.Window)
+				time.Sleep(2 * recentwrites.Window)
 				back := mem.image()
 				time.Sleep(tc.lost)
 				if tc.evicted {

@@ -8,8 +8,8 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/sys/timer"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/engine/phase"
 	"github.com/limpet-games/limpet/rooms/internal/engine/runqueue"
+	"github.com/limpet-games/limpet/rooms/internal/engine/tickphase"
 	"github.com/limpet-games/limpet/snapshot/handover"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -33,7 +33,7 @@ type roomTable struct {
 	takeovers takeovers
 	names     nameIndex
 	holding   holdingRooms
-	phases    phase.Planner
+	phases    tickphase.Planner
 	queue     runqueue.Group // has each room at most once
 }
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/limpet-games/limpet/internal/base/peer"
-	"github.com/limpet-games/limpet/rooms/internal/actor/maker"
+	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
 	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
 	"github.com/limpet-games/limpet/rooms/internal/engine/claim"
 )
@@ -29,8 +29,8 @@ var errUnused = fmt.Errorf("%w and was never used", errIdle)
 // usageOf returns the initial usage of an activation's instance.
 func usageOf(f *pendingActivation, g *grant) usage {
 	by := requestOf(f.made).By
-	byLead := by == maker.Transfer && !transfer.IsGroupID(f.made.ID)
-	isProvisional := g.Created && len(f.kind.Names) == 0 && by != maker.Backend && !byLead
+	byLead := by == creator.Transfer && !transfer.IsGroupID(f.made.ID)
+	isProvisional := g.Created && len(f.kind.Names) == 0 && by != creator.Backend && !byLead
 	if isProvisional || f.unusedUnder == g.holder {
 		return unused
 	}

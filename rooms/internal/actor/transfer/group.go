@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor/stay"
+	"github.com/limpet-games/limpet/rooms/internal/actor/membership"
 	"github.com/limpet-games/limpet/rooms/internal/actor/stream"
 	"github.com/limpet-games/limpet/rooms/internal/kind/compat"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
@@ -19,7 +19,7 @@ import (
 type GroupMember struct {
 	_    struct{} `cbor:",toarray"`
 	ID   wire.MemberID
-	Stay stay.Number // the lowest that it may get in the target
+	Stay membership.Number // the lowest that it may get in the target
 	User string
 	Seat string // named in its token
 	Data []byte // for Join
@@ -124,7 +124,7 @@ func (d *Outgoing) NewGroup(plan *Redirect, to rooms.To, users []string, claims 
 	g.unnamed = to.Name == "" && !plan.ForOwner
 	copy(g.Request[:], offerPrefix)
 	for i, x := range plan.Members {
-		g.Members = append(g.Members, GroupMember{ID: x.ID, Stay: x.Stay + stay.Slack, User: users[i], Seat: x.Seat, Data: x.Data})
+		g.Members = append(g.Members, GroupMember{ID: x.ID, Stay: x.Stay + membership.Slack, User: users[i], Seat: x.Seat, Data: x.Data})
 	}
 	if n := len(d.offerOf(g)); n > maxOfferBytes {
 		return nil, fmt.Errorf("the members' data and names take %d bytes: want at most %d per transfer", n, maxOfferBytes)

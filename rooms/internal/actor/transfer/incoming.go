@@ -6,7 +6,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/sys/recent"
 	"github.com/limpet-games/limpet/rooms/internal/actor/deadline"
-	"github.com/limpet-games/limpet/rooms/internal/actor/stay"
+	"github.com/limpet-games/limpet/rooms/internal/actor/membership"
 	"github.com/limpet-games/limpet/rooms/internal/kind/compat"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/rooms/internal/save/commit"
@@ -22,7 +22,7 @@ type Seat struct {
 	Hold   time.Duration
 	Author compat.ID `cbor:"-"` // of Member.Data
 	until  time.Time
-	least  stay.Number // lowest number with which the member can take the seat; at least Member.Stay
+	least  membership.Number // lowest number with which the member can take the seat; at least Member.Stay
 }
 
 // maxExpired limits the expired seats that can be renewed; the oldest is
@@ -34,8 +34,8 @@ const maxExpired = 1024
 type expiredSeat struct {
 	_     struct{} `cbor:",toarray"`
 	ID    wire.MemberID
-	Stay  stay.Number // as in the seat request
-	Least stay.Number // as in Seat
+	Stay  membership.Number // as in the seat request
+	Least membership.Number // as in Seat
 }
 
 // Target is what Incoming needs of its room.
@@ -117,7 +117,7 @@ func (a *Incoming) seatFor(now time.Time, from wire.RoomID, o *SeatRequest, g Me
 	if a.room.HasAdmitted(g) || a.past.arrived(g) {
 		return nil, nil
 	}
-	add := func(least stay.Number, ignoreLock bool) (*Seat, *wire.Error) {
+	add := func(least membership.Number, ignoreLock bool) (*Seat, *wire.Error) {
 		hold := max(o.Hold, a.grace)
 		return a.add(Seat{Member: g, From: from, Hold: hold, Author: o.Author, until: now.Add(hold), least: least}, ignoreLock)
 	}

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/limpet-games/limpet/rooms/internal/actor/stay"
+	"github.com/limpet-games/limpet/rooms/internal/actor/membership"
 	"github.com/limpet-games/limpet/rooms/internal/save/codec"
 	"github.com/limpet-games/limpet/rooms/internal/save/commit"
 	"github.com/limpet-games/limpet/wire"
@@ -46,7 +46,7 @@ func TestPastMembersSurviveARollback(t *testing.T) {
 	}
 	a.epoch = 9
 	a.in.Remember(members+1, 30)
-	if a.resume(1, 4, 5+stay.Slack) != stay.Stale {
+	if a.resume(1, 4, 5+membership.Slack) != membership.Stale {
 		t.Error("the token of a forgotten member is valid")
 	}
 	if f := Facts(&a.out, &a.in, members); !f.Past || f.LeftIn != 0 {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor/stay"
+	"github.com/limpet-games/limpet/rooms/internal/actor/membership"
 	"github.com/limpet-games/limpet/rooms/internal/actor/stream"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/rooms/internal/save/codec"
@@ -17,12 +17,12 @@ import (
 // Offer is the message that asks a room to admit the members of a group. Its
 // reply is a SeatResponse. It is part of the checkpoint and journal formats.
 type Offer struct {
-	Group   uint64        `cbor:"1,keyasint"`
-	Request wire.Instance `cbor:"2,keyasint"` // as in Group
-	Hold    time.Duration `cbor:"3,keyasint"` // the source's Grace
-	Members []GroupMember `cbor:"4,keyasint"`
-	Least   stay.Number   `cbor:"5,keyasint,omitempty"` // for all members; added by the target, for its journal
-	Claims  [][]byte      `cbor:"6,keyasint,omitempty"` // for each member, as in peer.Attach
+	Group   uint64            `cbor:"1,keyasint"`
+	Request wire.Instance     `cbor:"2,keyasint"` // as in Group
+	Hold    time.Duration     `cbor:"3,keyasint"` // the source's Grace
+	Members []GroupMember     `cbor:"4,keyasint"`
+	Least   membership.Number `cbor:"5,keyasint,omitempty"` // for all members; added by the target, for its journal
+	Claims  [][]byte          `cbor:"6,keyasint,omitempty"` // for each member, as in peer.Attach
 }
 
 // ClaimsOf returns the claims of Members[i], or nil.

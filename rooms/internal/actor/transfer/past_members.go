@@ -3,7 +3,7 @@ package transfer
 import (
 	"slices"
 
-	"github.com/limpet-games/limpet/rooms/internal/actor/stay"
+	"github.com/limpet-games/limpet/rooms/internal/actor/membership"
 	"github.com/limpet-games/limpet/rooms/internal/actor/stream"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -74,7 +74,7 @@ func (f *pastMembers) add(m pastMember, epoch wire.Epoch) {
 	f.Recent = append(f.Recent, m)
 	if len(f.Recent) == PastBlock+1 {
 		for _, old := range f.Recent[:PastBlock] {
-			f.NextFloor = max(f.NextFloor, min(old.Gen+stay.Slack, maxFloor))
+			f.NextFloor = max(f.NextFloor, min(old.Gen+membership.Slack, maxFloor))
 		}
 	}
 }
@@ -94,7 +94,7 @@ func (f *pastMembers) forgetBlock() {
 // arrived reports whether a recent past member has had g's stay here, or a later one.
 func (f *pastMembers) arrived(g Member) bool {
 	return slices.ContainsFunc(f.Recent, func(m pastMember) bool {
-		return m.ID == g.ID && !m.TokensOnly && g.Stay < stay.After(m.Gen)
+		return m.ID == g.ID && !m.TokensOnly && g.Stay < membership.After(m.Gen)
 	})
 }
 
@@ -108,8 +108,8 @@ func (a *Incoming) Remember(id wire.MemberID, gen wire.Generation) {
 
 // RememberTransfer records that a member whose last generation is gen has left for
 // the stay next.
-func (a *Incoming) RememberTransfer(id wire.MemberID, gen wire.Generation, next stay.Number) {
-	if stay.After(gen) > next { // connections in transit have passed next, but the stays after it are still to come
+func (a *Incoming) RememberTransfer(id wire.MemberID, gen wire.Generation, next membership.Number) {
+	if membership.After(gen) > next { // connections in transit have passed next, but the stays after it are still to come
 		a.barTokens(id, gen)
 		gen = next.FirstGeneration() - 1
 	}
@@ -122,7 +122,7 @@ func (a *Incoming) barTokens(id wire.MemberID, gen wire.Generation) {
 }
 
 // UndoArrival records that a member's stay n never began: its group was rejected.
-func (a *Incoming) UndoArrival(id wire.MemberID, n stay.Number) {
+func (a *Incoming) UndoArrival(id wire.MemberID, n membership.Number) {
 	for i, m := range a.past.Recent {
 		if m.ID == id && m.Gen == n.FirstGeneration() {
 			a.past.Recent[i].TokensOnly = true
@@ -132,20 +132,20 @@ func (a *Incoming) UndoArrival(id wire.MemberID, n stay.Number) {
 
 // LeastStay returns the lowest number for a member's next stay in the room. It is
 // above every token that the room has barred for that member.
-func (a *Incoming) LeastStay(id wire.MemberID) stay.Number {
+func (a *Incoming) LeastStay(id wire.MemberID) membership.Number {
 	barred := a.past.NextFloor
 	for _, m := range a.past.Recent {
 		if m.ID == id {
 			barred = max(barred, m.Gen)
 		}
 	}
-	return stay.After(barred)
+	return membership.After(barred)
 }
 
 // Facts returns what both sides of a room's transfers know about a member.
-func Facts(out *Outgoing, in *Incoming, id wire.MemberID) stay.Facts {
+func Facts(out *Outgoing, in *Incoming, id wire.MemberID) membership.Facts {
 	past := &in.past
-	f := stay.Facts{Forgotten: stay.End{Epoch: past.FloorEpoch, Generation: past.Floor}, First: stay.After(past.NextFloor)}
+	f := membership.Facts{Forgotten: membership.End{Epoch: past.FloorEpoch, Generation: past.Floor}, First: membership.After(past.NextFloor)}
 	for i, m := range past.Recent {
 		if m.ID != id {
 			continue

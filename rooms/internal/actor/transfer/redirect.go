@@ -9,7 +9,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor/stay"
+	"github.com/limpet-games/limpet/rooms/internal/actor/membership"
 	"github.com/limpet-games/limpet/rooms/internal/kind/compat"
 	"github.com/limpet-games/limpet/rooms/internal/save/commit"
 	"github.com/limpet-games/limpet/wire"
@@ -20,9 +20,9 @@ import (
 type Member struct {
 	_    struct{} `cbor:",toarray"`
 	ID   wire.MemberID
-	Stay stay.Number // in the target; final once the target has responded
-	Seat string      // named in its token
-	Data []byte      // for Join
+	Stay membership.Number // in the target; final once the target has responded
+	Seat string            // named in its token
+	Data []byte            // for Join
 }
 
 // Redirect sends the clients of departed members to their next room. The

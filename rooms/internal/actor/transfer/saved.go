@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/limpet-games/limpet/rooms/internal/actor/stay"
+	"github.com/limpet-games/limpet/rooms/internal/actor/membership"
 	"github.com/limpet-games/limpet/rooms/internal/kind/compat"
 	"github.com/limpet-games/limpet/rooms/internal/save/commit"
 	"github.com/limpet-games/limpet/wire"
@@ -23,11 +23,11 @@ type Saved struct {
 
 // savedIncoming is the state of Incoming other than the reservations themselves.
 type savedIncoming struct {
-	Past      pastMembers   `cbor:"1,keyasint"`
-	Least     []stay.Number `cbor:"2,keyasint,omitempty"` // for each of Saved.Reserved
-	Expired   []expiredSeat `cbor:"3,keyasint,omitempty"`
-	CreatedBy wire.Instance `cbor:"4,keyasint,omitzero"`
-	Authors   []compat.ID   `cbor:"5,keyasint,omitempty"` // for each of Saved.Reserved
+	Past      pastMembers         `cbor:"1,keyasint"`
+	Least     []membership.Number `cbor:"2,keyasint,omitempty"` // for each of Saved.Reserved
+	Expired   []expiredSeat       `cbor:"3,keyasint,omitempty"`
+	CreatedBy wire.Instance       `cbor:"4,keyasint,omitzero"`
+	Authors   []compat.ID         `cbor:"5,keyasint,omitempty"` // for each of Saved.Reserved
 }
 
 // InFlight reports whether s has unfinished transfers.

@@ -3,7 +3,7 @@ package transfer
 import (
 	"time"
 
-	"github.com/limpet-games/limpet/rooms/internal/actor/stay"
+	"github.com/limpet-games/limpet/rooms/internal/actor/membership"
 	"github.com/limpet-games/limpet/rooms/internal/kind/compat"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -32,11 +32,11 @@ type SeatRequest struct {
 
 // SeatResponse is the target's response to a seat request.
 type SeatResponse struct {
-	Incarnation wire.Incarnation `cbor:"1,keyasint"`
-	Epoch       wire.Epoch       `cbor:"2,keyasint"`
-	Come        []wire.MemberID  `cbor:"3,keyasint,omitempty"` // members that have arrived, or whose seats have expired
-	Refused     []Refusal        `cbor:"4,keyasint,omitempty"`
-	Stay        stay.Number      `cbor:"5,keyasint,omitempty"` // lowest number for the other members' stays
+	Incarnation wire.Incarnation  `cbor:"1,keyasint"`
+	Epoch       wire.Epoch        `cbor:"2,keyasint"`
+	Come        []wire.MemberID   `cbor:"3,keyasint,omitempty"` // members that have arrived, or whose seats have expired
+	Refused     []Refusal         `cbor:"4,keyasint,omitempty"`
+	Stay        membership.Number `cbor:"5,keyasint,omitempty"` // lowest number for the other members' stays
 }
 
 // Refusal identifies a member that the target rejects.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor/stay"
+	"github.com/limpet-games/limpet/rooms/internal/actor/membership"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/rooms/internal/save/codec"
 	"github.com/limpet-games/limpet/rooms/internal/save/commit"
@@ -122,7 +122,7 @@ func TestRedirectOpensWhenItsSeatsAreDurable(t *testing.T) {
 	if a.save(); !r.Open() {
 		t.Fatal("not open after the checkpoint")
 	}
-	if b.resume(7, 0, 1) != stay.Stale {
+	if b.resume(7, 0, 1) != membership.Stale {
 		t.Error("a token from before the transfer takes the seat")
 	}
 	b.in.Release(7)
@@ -189,9 +189,9 @@ func TestGroupHasOneOutcomeAfterARestore(t *testing.T) {
 func (z *zone) EventEpoch() wire.Epoch { return z.epoch }
 
 // resume returns the outcome for the token of somebody who is not a member.
-func (z *zone) resume(id wire.MemberID, epoch wire.Epoch, gen wire.Generation) stay.Outcome {
+func (z *zone) resume(id wire.MemberID, epoch wire.Epoch, gen wire.Generation) membership.Outcome {
 	f := Facts(&z.out, &z.in, id)
-	return stay.Decide(&peer.Attach{Member: id, TokenEpoch: epoch, Generation: gen, Why: peer.WhyResume}, &f).Outcome
+	return membership.Decide(&peer.Attach{Member: id, TokenEpoch: epoch, Generation: gen, Why: peer.WhyResume}, &f).Outcome
 }
 
 func TestForgottenMembersStayOut(t *testing.T) {
@@ -203,17 +203,17 @@ func TestForgottenMembersStayOut(t *testing.T) {
 		b.in.Remember(id, 5)
 	}
 	for id := wire.MemberID(1); id <= 4*PastBlock; id++ {
-		if b.resume(id, leftIn(id), 5) != stay.Stale || b.resume(id, 0, 5) != stay.Stale {
+		if b.resume(id, leftIn(id), 5) != membership.Stale || b.resume(id, 0, 5) != membership.Stale {
 			t.Fatalf("the last token of member %d is valid", id)
 		}
-		if b.resume(id, leftIn(id)-1, 1000) != stay.Stale {
+		if b.resume(id, leftIn(id)-1, 1000) != membership.Stale {
 			t.Fatalf("a token that a lost instance has issued to member %d is valid", id)
 		}
 		if f := Facts(&b.out, &b.in, id); f.Past && f.LeftIn != leftIn(id) {
 			t.Fatalf("member %d has left in epoch %d, want %d", id, f.LeftIn, leftIn(id))
 		}
 	}
-	if b.resume(9999, b.epoch-1, b.in.LeastStay(9999).FirstGeneration()) != stay.Rejoin {
+	if b.resume(9999, b.epoch-1, b.in.LeastStay(9999).FirstGeneration()) != membership.Rejoin {
 		t.Error("a join that the last restore has undone is not repeated")
 	}
 }
@@ -227,7 +227,7 @@ func TestRenewedSeatTakesTheTokenOfAnEarlierEpoch(t *testing.T) {
 	b.epoch, b.now = 6, b.in.Next()
 	b.in.Expire(b.now)
 	a.poll(b)
-	if got := b.resume(7, 5, 2); got != stay.Arrive {
+	if got := b.resume(7, 5, 2); got != membership.Arrive {
 		t.Errorf("the outcome is %d, want Arrive", got)
 	}
 }

@@ -50,7 +50,7 @@ var allowed = map[string]string{
 	"accounts.decode":   "no data of a game",
 	"builds.sync":       "no data of a game",
 	"engine.decodeCall": "no data of a game",
-	"rehearser.call":    "no data of a game",
+	"deploycheck.call":  "no data of a game",
 }
 
 var decoders = regexp.MustCompile(`\.DecodeInto$|^route\.Screened$|(?i:form).*\.(Read|Restore|Import)$`)
