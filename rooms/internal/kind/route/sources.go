@@ -76,10 +76,6 @@ type argument []byte
 // DecodeInto implements gamedata.Source.
 func (j argument) DecodeInto(into any) (unread []string, err error) {
 	v := reflect.ValueOf(into).Elem()
-	if decodeFlat(j, v) {
-		return nil, nil
-	}
-	v.SetZero()
 	if err := unmarshal(j, into); err != nil {
 		return nil, explain(v.Type().Name(), err)
 	}

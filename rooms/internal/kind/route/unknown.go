@@ -2,15 +2,17 @@ package route
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // Unknown returns the sorted paths of the fields in data that have a value, and no place in r's type, such as ".Lots.Count".
 // For the data of a current client, it does not allocate.
 func (r Route) Unknown(data []byte) []string {
 	layout := LayoutOf(r.in)
-	if rest, ok := layout.at(0).skipKnown(data, true); ok && len(rest) == 0 {
+	if layout.knowsAll(data) {
 		return nil
 	}
 	v, err := Parse(data)
@@ -23,46 +25,53 @@ func (r Route) Unknown(data []byte) []string {
 	return slices.DeleteFunc(Compare(v, Anything, layout).Fields, func(path string) bool { return !strings.HasPrefix(path, ".") })
 }
 
-// skipKnown returns what follows the value at the start of b, if p has a place for all of its keys. It reads only JSON without
-// spaces, and does not validate it. If typed is set, the value may also have a TypeField.
-func (p place) skipKnown(b []byte, typed bool) (rest []byte, ok bool) {
-	switch p = p.target(); {
-	case len(b) == 0 || p.node == nil:
-		return nil, false
-	case b[0] == '"':
-		return skipString(b)
-	case b[0] != '{' && b[0] != '[':
-		end := bytes.IndexAny(b, ",]} \t\r\n")
-		return b[max(end, 0):], end > 0
-	case len(b) < 2:
-		return nil, false
-	}
-	return p.skipElements(b, typed)
+// A scanner reads the tokens of one value at a time.
+type scanner struct {
+	data bytes.Reader
+	jsontext.Decoder
 }
 
-// skipElements is skipKnown for an object or an array.
-func (p place) skipElements(b []byte, typed bool) (rest []byte, ok bool) {
-	isObject := b[0] == '{'
-	if b[1] == '}' || b[1] == ']' {
-		return b[2:], true
-	}
-	for i := 0; ; i++ {
-		elem := p.index(i)
-		if b = b[1:]; isObject {
-			n := stringLen(b)
-			if n == 0 || len(b) == n || b[n] != ':' {
-				return nil, false
-			}
-			elem, b = p.plainField(b[1:n-1], typed), b[n+1:]
-		}
-		if b, ok = elem.skipKnown(b, false); !ok || len(b) == 0 {
-			return nil, false
-		}
-		if b[0] != ',' {
-			return b[1:], b[0] == '}' || b[0] == ']'
-		}
-	}
+var scanners = sync.Pool{New: func() any { return new(scanner) }}
+
+// knowsAll reports whether l certainly has a place for all keys in data.
+func (l Layout) knowsAll(data []byte) bool {
+	s := scanners.Get().(*scanner)
+	defer scanners.Put(s)
+	s.data.Reset(data)
+	s.Reset(&s.data, jsontext.AllowDuplicateNames(true))
+	return s.skipKnown(l.at(0))
 }
+
+// skipKnown reads the next value, and reports whether p has a place for all of its keys. The outermost may also have a TypeField.
+func (s *scanner) skipKnown(p place) bool {
+	p = p.target()
+	first, err := s.ReadToken()
+	if err != nil || p.node == nil {
+		return false
+	}
+	kind := first.Kind()
+	if kind != jsontext.KindBeginObject && kind != jsontext.KindBeginArray {
+		return true
+	}
+	for i := 0; s.PeekKind() != jsontext.KindEndObject && s.PeekKind() != jsontext.KindEndArray; i++ {
+		elem := p.index(i)
+		if kind == jsontext.KindBeginObject {
+			key, err := s.ReadValue()
+			if err != nil || bytes.ContainsFunc(key, isUnusual) {
+				return false
+			}
+			elem = p.plainField(key[1:len(key)-1], s.StackDepth() == 1)
+		}
+		if !s.skipKnown(elem) {
+			return false
+		}
+	}
+	_, err = s.ReadToken()
+	return err == nil
+}
+
+// isUnusual reports whether a key with c needs more than plainField does.
+func isUnusual(c rune) bool { return c == '\\' || c > '~' }
 
 // plainField is like field, for a key of ASCII characters.
 func (p place) plainField(key []byte, typed bool) place {
@@ -84,16 +93,4 @@ func (p place) plainField(key []byte, typed bool) place {
 		return Anything.at(0)
 	}
 	return p.field(string(key))
-}
-
-func skipString(b []byte) (rest []byte, ok bool) {
-	for i := 1; i < len(b); i++ {
-		switch b[i] {
-		case '\\':
-			i++
-		case '"':
-			return b[i+1:], true
-		}
-	}
-	return nil, false
 }

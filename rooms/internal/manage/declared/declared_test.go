@@ -76,7 +76,8 @@ func TestNoValueIsDropped(t *testing.T) {
 		}
 	}
 	current := sent(compat.Input, `{"type":"Sell","Item":"öar","ask":{"Gold":40},"Lots":[{},{"a":{"Amount":2}}],"Extra":[{"x":null}]}`)
-	if n := testing.AllocsPerRun(10, func() { k.Check(current) }); n > 0 {
+	// Parsing it would take dozens. There are none, unless the race detector makes a sync.Pool forget its scanner.
+	if n := testing.AllocsPerRun(1000, func() { k.Check(current) }); n > 8 {
 		t.Errorf("a current client's input takes %v allocations", n)
 	}
 }

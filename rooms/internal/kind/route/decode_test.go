@@ -65,12 +65,3 @@ func FuzzDecode(f *testing.F) {
 		}](t, data)
 	})
 }
-
-func TestCommonInputsAreDecodedFlat(t *testing.T) {
-	var got flat
-	data := []byte(`{"type":"Move","x":-0.70710678118654,"dy":1e-7,"n":-3,"on":true,"user_name":"ada"}`)
-	want := flat{X: -0.70710678118654, DY: 1e-7, N: -3, On: true, Name: "ada"}
-	if !decodeFlat(data, reflect.ValueOf(&got).Elem()) || !reflect.DeepEqual(got, want) {
-		t.Errorf("got %+v, want %+v", got, want)
-	}
-}
