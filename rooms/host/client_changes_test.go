@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/callstats"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
 )
@@ -138,7 +139,7 @@ func TestPlanSaysWhatHostsWouldReject(t *testing.T) {
 			t.Errorf("%s: got %#v, want %#v", what, got, want)
 		}
 	}
-	grant := api.Handler{Kind: "bank", Name: "command", Type: "Grant"}
+	grant := callstats.Handler{Kind: "bank", Name: "command", Type: "Grant"}
 	{
 		type Grant struct{ Gold int32 }
 		check("a field removed, and one narrowed", bank[Grant, string](t))

@@ -11,6 +11,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
+	"github.com/limpet-games/limpet/internal/node/overload"
 	"github.com/limpet-games/limpet/internal/ops/alert"
 	"github.com/limpet-games/limpet/internal/program/site/routes"
 	"github.com/limpet-games/limpet/rooms"
@@ -27,6 +28,7 @@ type settings struct {
 	store   storeFlags
 	backups backupFlags
 	host    engine.Config
+	pacer   *overload.Pacer // of background work; nil if the use of the CPUs is unknown
 	isolate isolateFlags
 	flags   *flags.Set
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/base/callstats"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms/internal/engine/drain"
@@ -160,8 +161,8 @@ func (i isolatedCommands) RestartState(ctx context.Context) (api.RestartState, e
 	for _, s := range i.states() {
 		all.Failures.Add(api.Failures{Panics: int64(s.Deaths)})
 		if s.Deaths > 0 {
-			crashes := api.Count{Topic: api.Topic{Kind: s.Kind, Event: api.RoomFailed, Of: "crashed the process"}, Events: int64(s.Deaths), Text: s.Last}
-			all.Vitals = all.Vitals.With(&api.Vitals{Counts: []api.Count{crashes}})
+			crashes := callstats.Count{Topic: callstats.Topic{Kind: s.Kind, Event: callstats.RoomFailed, Of: "crashed the process"}, Events: int64(s.Deaths), Text: s.Last}
+			all.Vitals = all.Vitals.With(&api.Vitals{Counts: []callstats.Count{crashes}})
 		}
 	}
 	return all, nil

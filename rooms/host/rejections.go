@@ -1,6 +1,7 @@
 package host
 
 import (
+	"github.com/limpet-games/limpet/internal/base/callstats"
 	"github.com/limpet-games/limpet/internal/base/state/schema"
 	"github.com/limpet-games/limpet/internal/ops/api"
 )
@@ -12,7 +13,7 @@ func rejections(kind string, now, next *description) (all []api.Rejection) {
 		if !b.Effect.Rejects() {
 			continue
 		}
-		handler := api.Handler{Kind: kind, Name: string(b.Type.Role), Type: b.Type.Name}
+		handler := callstats.Handler{Kind: kind, Name: string(b.Type.Role), Type: b.Type.Name}
 		if b.Type.Role == schema.Settings {
 			handler.Name = "configure"
 		}
@@ -21,7 +22,7 @@ func rejections(kind string, now, next *description) (all []api.Rejection) {
 		})
 	}
 	for _, c := range now.SharedLosses(kind, &next.Program) {
-		all = append(all, api.Rejection{Handler: api.Handler{Kind: kind, Name: api.SharedState}, Text: c.OfShared(kind), Obsolete: c.SharedName()})
+		all = append(all, api.Rejection{Handler: callstats.Handler{Kind: kind, Name: api.SharedState}, Text: c.OfShared(kind), Obsolete: c.SharedName()})
 	}
 	return all
 }

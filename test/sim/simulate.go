@@ -55,5 +55,5 @@ func simulate(t *testing.T, tr trial, f func(*testing.T, *simulation)) (trace st
 func preemptible(function string) bool {
 	name, ours := strings.CutPrefix(function, "github.com/limpet-games/limpet/")
 	isIn := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
-	return ours && !slices.ContainsFunc([]string{"test/", "internal/ops/callstats."}, isIn)
+	return ours && !slices.ContainsFunc([]string{"test/", "internal/base/callstats."}, isIn)
 }

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"github.com/limpet-games/limpet/internal/base/callstats"
 	"github.com/limpet-games/limpet/internal/base/state/schema"
 	"github.com/limpet-games/limpet/internal/base/sys/version"
 )
@@ -125,7 +126,7 @@ type RestartState struct {
 // Rejection is a change by which a program rejects what clients or backends send to a handler, or takes a field of the shared
 // state from them.
 type Rejection struct {
-	Handler
+	callstats.Handler
 	Text        string `json:"text"`
 	TypeRemoved bool   `json:"type_removed,omitempty"`
 	Obsolete    string `json:"obsolete,omitempty"` // of a shared field or one that looks renamed, its name for Kind.Obsolete

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/callstats"
 	"github.com/limpet-games/limpet/internal/base/cluster/history"
 	"github.com/limpet-games/limpet/internal/base/sys/pressure"
 	"github.com/limpet-games/limpet/internal/ops/api"
@@ -18,7 +19,7 @@ type diagnosis struct {
 	goroutines []goroutineTrend
 	states     stateWatch
 	handlers   handlerWatch
-	baseline   []api.Count // for the next process
+	baseline   []callstats.Count // for the next process
 	found      []api.Problem
 }
 

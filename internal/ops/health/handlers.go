@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/callstats"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/ops/callstats"
 	"github.com/limpet-games/limpet/internal/ops/judge"
 )
 
@@ -18,14 +18,14 @@ const (
 // handlerWatch turns the findings of package judge into problems.
 type handlerWatch struct {
 	*judge.Watch
-	began time.Time     // the first sample
-	calls [][]api.Calls // the last callSamples, oldest first
+	began time.Time           // the first sample
+	calls [][]callstats.Calls // the last callSamples, oldest first
 }
 
 func (w *handlerWatch) add(now time.Time, stats *callstats.Stats) {
 	if w.Watch == nil {
 		w.Watch = judge.NewWatch(judge.NewTable(stats.Inherited))
-		w.began, w.calls = now, [][]api.Calls{nil}
+		w.began, w.calls = now, [][]callstats.Calls{nil}
 	}
 	w.calls = append(w.calls[max(0, len(w.calls)-callSamples):], stats.Read())
 	w.Add(now.Sub(w.began), stats.Counts())
@@ -34,7 +34,7 @@ func (w *handlerWatch) add(now time.Time, stats *callstats.Stats) {
 // problems returns the findings, and hints at the errors and the undecodable data that are none.
 func (w *handlerWatch) problems(node string) (found []api.Problem) {
 	details := map[string][]string{}
-	report := func(condition *Condition, s api.Severity, c api.Count, text string) {
+	report := func(condition *Condition, s api.Severity, c callstats.Count, text string) {
 		if !hasCode(found, condition.Code) {
 			found = append(found, condition.On(node, ""))
 		}
@@ -59,19 +59,19 @@ func (w *handlerWatch) problems(node string) (found []api.Problem) {
 	}
 	for _, c := range recent.Sorted() {
 		if condition := hints[c.Event]; condition != nil && c.Events > 0 {
-			report(condition, api.Hint, c, judge.Describe(c, api.Count{}))
+			report(condition, api.Hint, c, judge.Describe(c, callstats.Count{}))
 		}
 	}
 	return found
 }
 
 // hints has the events that are worth knowing in any number.
-var hints = map[api.EventType]*Condition{api.Errors: HandlerErrors, api.Undecodable: InputsUndecodable}
+var hints = map[callstats.EventType]*Condition{callstats.Errors: HandlerErrors, callstats.Undecodable: InputsUndecodable}
 
 // classify returns how the finding about a count is reported.
-func classify(c api.Count) (*Condition, api.Severity) {
+func classify(c callstats.Count) (*Condition, api.Severity) {
 	switch {
-	case c.Event == api.Undecodable:
+	case c.Event == callstats.Undecodable:
 		return InputsUndecodable, api.Warning
 	case c.Share() >= criticalShare:
 		return HandlersFail, api.Critical

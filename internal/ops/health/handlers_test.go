@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/callstats"
 	"github.com/limpet-games/limpet/internal/ops/api"
 )
 
@@ -13,7 +14,7 @@ import (
 func (h *fakeHost) play(d time.Duration, steps, buys int) api.Health {
 	h.run(d, func(int) {
 		for typ, failed := range map[string]int{"Step": steps, "Buy": buys} {
-			c := h.calls.Counter(api.Handler{Kind: "reef", Name: "input", Type: typ})
+			c := h.calls.Counter(callstats.Handler{Kind: "reef", Name: "input", Type: typ})
 			c.Worked(10 - failed)
 			for player := range failed {
 				c.Failed(fmt.Sprint(player), "no rules")
@@ -62,7 +63,7 @@ func TestUsualErrorsSurviveAHandover(t *testing.T) {
 func TestUndecodableInputsCountAtAnyTime(t *testing.T) {
 	for players, want := range map[int]string{1: "inputs_undecodable hint", 3: "inputs_undecodable warning"} {
 		h := newFakeHost("host-1")
-		c := h.calls.Counter(api.Handler{Kind: "reef", Name: "input"})
+		c := h.calls.Counter(callstats.Handler{Kind: "reef", Name: "input"})
 		for _, d := range []time.Duration{15 * time.Second, 20 * time.Minute} {
 			h.run(d, func(int) {
 				c.Worked(5)

@@ -12,12 +12,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/base/callstats"
 	"github.com/limpet-games/limpet/internal/base/cluster/history"
 	"github.com/limpet-games/limpet/internal/base/sys/metric"
 	"github.com/limpet-games/limpet/internal/base/sys/pressure"
 	"github.com/limpet-games/limpet/internal/base/sys/timer"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/ops/callstats"
 	"github.com/limpet-games/limpet/internal/ops/dispatch"
 	"github.com/limpet-games/limpet/internal/ops/judge"
 	"github.com/limpet-games/limpet/wire"
@@ -130,7 +130,7 @@ type Watcher struct {
 
 	mu       sync.Mutex
 	last     api.NodeHealth // guarded by mu, like baseline and accepted
-	baseline []api.Count
+	baseline []callstats.Count
 	accepted judge.Accepted
 }
 
@@ -322,8 +322,8 @@ func (w *Watcher) Accept(a judge.Accepted) {
 }
 
 // Baseline returns the counts with which the next build is compared. It is safe for concurrent use.
-func (w *Watcher) Baseline() []api.Count {
+func (w *Watcher) Baseline() []callstats.Count {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(w.baseline), func(c api.Count) bool { return w.accepted.Has(c.Topic) })
+	return slices.DeleteFunc(slices.Clone(w.baseline), func(c callstats.Count) bool { return w.accepted.Has(c.Topic) })
 }

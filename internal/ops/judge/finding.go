@@ -6,33 +6,34 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/limpet-games/limpet/internal/base/callstats"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/wire"
 )
 
 // Finding is one thing that speaks against a build.
 type Finding struct {
-	api.Topic
+	callstats.Topic
 	Text string // names the kind and the cause; what players may have written is quoted
 }
 
 // New returns a finding about a kind, or about HTTP routes if kind is empty.
-func New(e api.EventType, kind, text string) Finding {
-	return Finding{api.Topic{Kind: kind, Event: e}, text}
+func New(e callstats.EventType, kind, text string) Finding {
+	return Finding{callstats.Topic{Kind: kind, Event: e}, text}
 }
 
 // Name returns the name by which an operator accepts a finding: EVENT:KIND, or EVENT:http for routes. It is the same on all hosts
 // and in every attempt.
-func Name(t api.Topic) string { return string(t.Event) + ":" + cmp.Or(t.Kind, "http") }
+func Name(t callstats.Topic) string { return string(t.Event) + ":" + cmp.Or(t.Kind, "http") }
 
 // acceptable lists the events of findings.
-var acceptable = []api.EventType{api.Lost, api.Retired, api.Expired, api.Errors, api.Undecodable, api.Slow}
+var acceptable = []callstats.EventType{api.Lost, api.Retired, api.Expired, callstats.Errors, callstats.Undecodable, api.Slow}
 
 // CheckName returns an error if no finding can have a name.
 func CheckName(name string) error {
 	event, kind, _ := strings.Cut(name, ":")
 	switch {
-	case !slices.Contains(acceptable, api.EventType(event)):
+	case !slices.Contains(acceptable, callstats.EventType(event)):
 		return fmt.Errorf("%q: want a finding such as retired:KIND, which begins with one of %v", name, acceptable)
 	case wire.CheckKind(kind) != nil:
 		return fmt.Errorf("%q: want %s:KIND", name, event)
@@ -44,10 +45,10 @@ func CheckName(name string) error {
 type Accepted []string
 
 // Has reports whether findings about a topic are accepted.
-func (a Accepted) Has(t api.Topic) bool { return slices.Contains(a, Name(t)) }
+func (a Accepted) Has(t callstats.Topic) bool { return slices.Contains(a, Name(t)) }
 
 // HasAny reports whether an event is accepted in some kind.
-func (a Accepted) HasAny(e api.EventType) bool {
+func (a Accepted) HasAny(e callstats.EventType) bool {
 	return slices.ContainsFunc(a, func(name string) bool { return strings.HasPrefix(name, string(e)+":") })
 }
 
@@ -95,4 +96,6 @@ func Names(err error) []string {
 }
 
 // RejectsClients reports whether the finding of that name means that a build rejects what clients send.
-func RejectsClients(name string) bool { return strings.HasPrefix(name, string(api.Undecodable)+":") }
+func RejectsClients(name string) bool {
+	return strings.HasPrefix(name, string(callstats.Undecodable)+":")
+}

@@ -5,14 +5,14 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/base/callstats"
 )
 
 // Table holds counts by topic.
-type Table map[api.Topic]api.Count
+type Table map[callstats.Topic]callstats.Count
 
 // NewTable returns the sum of lists of counts.
-func NewTable(lists ...[]api.Count) Table {
+func NewTable(lists ...[]callstats.Count) Table {
 	t := Table{}
 	for _, list := range lists {
 		for _, c := range list {
@@ -22,10 +22,10 @@ func NewTable(lists ...[]api.Count) Table {
 	return t
 }
 
-func (t Table) add(c api.Count) { t[c.Topic] = sum(c, t[c.Topic], 1) }
+func (t Table) add(c callstats.Count) { t[c.Topic] = sum(c, t[c.Topic], 1) }
 
 // sum returns a plus sign times b.
-func sum(a, b api.Count, sign int64) api.Count {
+func sum(a, b callstats.Count, sign int64) callstats.Count {
 	a.Events += sign * b.Events
 	a.Repeats += sign * b.Repeats
 	a.Others += sign * b.Others
@@ -45,8 +45,8 @@ func (t Table) Since(was Table) Table {
 }
 
 // Sorted returns the counts, the most events first.
-func (t Table) Sorted() []api.Count {
-	return slices.SortedFunc(maps.Values(t), func(a, b api.Count) int {
+func (t Table) Sorted() []callstats.Count {
+	return slices.SortedFunc(maps.Values(t), func(a, b callstats.Count) int {
 		return cmp.Or(cmp.Compare(b.Events, a.Events), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Event, b.Event), cmp.Compare(a.Of, b.Of))
 	})
 }

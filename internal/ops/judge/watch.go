@@ -6,7 +6,7 @@ package judge
 import (
 	"time"
 
-	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/base/callstats"
 )
 
 // window is how long a failure counts.
@@ -20,7 +20,7 @@ type Watch struct {
 	learned   Table     // the process's own counts from before the window, except while they were failing
 	past      []reading // of the window, oldest first; never empty
 
-	failing map[api.Topic]bool // at the last reading
+	failing map[callstats.Topic]bool // at the last reading
 }
 
 type reading struct {
@@ -30,11 +30,11 @@ type reading struct {
 
 // NewWatch returns a Watch that compares with a baseline.
 func NewWatch(baseline Table) *Watch {
-	return &Watch{inherited: baseline, learned: Table{}, past: []reading{{}}, failing: map[api.Topic]bool{}}
+	return &Watch{inherited: baseline, learned: Table{}, past: []reading{{}}, failing: map[callstats.Topic]bool{}}
 }
 
 // Add adds what the process has counted since its start, age ago.
-func (w *Watch) Add(age time.Duration, counts []api.Count) {
+func (w *Watch) Add(age time.Duration, counts []callstats.Count) {
 	for len(w.past) > 1 && age-w.past[1].age >= window {
 		for topic, c := range w.past[1].counts.Since(w.past[0].counts) {
 			if !w.failing[topic] {
@@ -59,11 +59,11 @@ func (w *Watch) Judge() (found []Finding) {
 		inherited := w.inherited[topic]
 		usual := sum(inherited, w.learned[topic], 1)
 		switch {
-		case topic.Event == api.Errors && handlerFails(recent, usual):
+		case topic.Event == callstats.Errors && handlerFails(recent, usual):
 			found = append(found, Finding{topic, Describe(recent, usual)})
-		case topic.Event == api.Errors && recent.Events > 0 && neverWorked(topic, all, inherited):
+		case topic.Event == callstats.Errors && recent.Events > 0 && neverWorked(topic, all, inherited):
 			found = append(found, Finding{topic, Describe(all[topic], inherited)})
-		case topic.Event == api.Undecodable && decodingFails(recent, inherited):
+		case topic.Event == callstats.Undecodable && decodingFails(recent, inherited):
 			found = append(found, Finding{topic, Describe(recent, inherited)})
 		default:
 			continue
@@ -77,7 +77,7 @@ func (w *Watch) Judge() (found []Finding) {
 const inheritedFor = 15 * time.Minute
 
 // Baseline returns the baseline for the next process.
-func (w *Watch) Baseline() (all []api.Count) {
+func (w *Watch) Baseline() (all []callstats.Count) {
 	next := Table{}
 	for topic, c := range w.inherited {
 		if w.last().age <= inheritedFor || w.failing[topic] {
@@ -86,7 +86,7 @@ func (w *Watch) Baseline() (all []api.Count) {
 	}
 	for topic, recent := range w.Recent() {
 		if w.failing[topic] {
-			recent = api.Count{Topic: topic}
+			recent = callstats.Count{Topic: topic}
 		}
 		next.add(sum(recent, w.learned[topic], 1))
 	}

@@ -9,15 +9,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/callstats"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/ops/callstats"
 )
 
 const period = 5 * time.Second
 
 // habit is how often one event occurs in a game.
 type habit struct {
-	event     api.EventType
+	event     callstats.EventType
 	occasions float64 // per player and period
 	share     float64
 }
@@ -33,7 +33,7 @@ type game struct {
 func newGame(seed int) *game {
 	g := &game{Rand: rand.New(rand.NewPCG(uint64(seed), 0))}
 	g.players = int(g.between(1, 60))
-	for _, e := range []api.EventType{api.Errors, api.Undecodable} {
+	for _, e := range []callstats.EventType{callstats.Errors, callstats.Undecodable} {
 		g.habits = append(g.habits, habit{e, g.between(0.01, 3), g.between(0.001, 1)})
 	}
 	g.habits[1].share /= 20 // a fifth of undecodable inputs is a finding with any build
@@ -44,12 +44,12 @@ func newGame(seed int) *game {
 func (g *game) between(low, high float64) float64 { return low * math.Pow(high/low, g.Float64()) }
 
 // play runs a process for d, and passes its counts to read, which may be nil, after each period. It returns the last ones.
-func (g *game) play(d time.Duration, read func(time.Duration, []api.Count)) []api.Count {
+func (g *game) play(d time.Duration, read func(time.Duration, []callstats.Count)) []callstats.Count {
 	var stats callstats.Stats
 	players := max(1, int(float64(g.players)*g.between(0.5, 2))) // rooms move, and players come and go
 	for age := period; age <= d; age += period {
 		for _, h := range g.habits {
-			t := stats.Tally(api.Topic{Kind: "reef", Event: h.event})
+			t := stats.Tally(callstats.Topic{Kind: "reef", Event: h.event})
 			for range int(h.occasions*float64(players)*g.ExpFloat64() + g.Float64()) {
 				who := int(float64(players) * g.Float64() * g.Float64())
 				if g.Float64() >= math.Pow(h.share, 0.8+0.1*float64(who%5)) {
@@ -81,7 +81,7 @@ func (g *game) play(d time.Duration, read func(time.Duration, []api.Count)) []ap
 func (g *game) rollout(change func()) (found []Finding) {
 	w := NewWatch(NewTable(g.play(time.Duration(g.between(1, 6)*float64(time.Minute)), nil)))
 	change()
-	g.play(95*time.Second, func(age time.Duration, counts []api.Count) {
+	g.play(95*time.Second, func(age time.Duration, counts []callstats.Count) {
 		w.Add(age, counts)
 		if found == nil {
 			found = w.Judge()
@@ -131,8 +131,8 @@ func TestBadBuildsAreHalted(t *testing.T) {
 
 func TestAcceptingOneFindingKeepsTheOthers(t *testing.T) {
 	found := []Finding{
-		{Topic: api.Handler{Kind: "shop", Name: "request", Type: "Sell"}.Topic(api.Errors)},
-		{Topic: api.Handler{Name: "http", Type: "GET /items/{id}"}.Topic(api.Errors)},
+		{Topic: callstats.Handler{Kind: "shop", Name: "request", Type: "Sell"}.Topic(callstats.Errors)},
+		{Topic: callstats.Handler{Name: "http", Type: "GET /items/{id}"}.Topic(callstats.Errors)},
 		New(api.Lost, "shop", ""), New(api.Retired, "shop", ""), New(api.Retired, "shop2", ""),
 	}
 	all := []string{"errors:http", "errors:shop", "lost:shop", "retired:shop", "retired:shop2"}
@@ -150,9 +150,9 @@ func TestAcceptingOneFindingKeepsTheOthers(t *testing.T) {
 }
 
 func TestOneEarlierFailureDoesNotExcuseAll(t *testing.T) {
-	topic := api.Topic{Kind: "shop", Event: api.Errors, Of: "request Buy"}
-	w := NewWatch(NewTable([]api.Count{{Topic: topic, Events: 1, Others: 500}}))
-	w.Add(period, []api.Count{{Topic: topic, Events: 20, Repeats: 19}})
+	topic := callstats.Topic{Kind: "shop", Event: callstats.Errors, Of: "request Buy"}
+	w := NewWatch(NewTable([]callstats.Count{{Topic: topic, Events: 1, Others: 500}}))
+	w.Add(period, []callstats.Count{{Topic: topic, Events: 20, Repeats: 19}})
 	if found := w.Judge(); len(found) != 1 {
 		t.Errorf("found %v", found)
 	}

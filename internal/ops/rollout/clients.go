@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/callstats"
 	"github.com/limpet-games/limpet/internal/base/state/loss"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/judge"
@@ -27,7 +28,7 @@ func (r *run) rejections(ctx context.Context, hosts []api.NodeReport) (found []j
 	for _, n := range hosts {
 		plan := r.plans[n.Name]
 		for _, x := range plan.Rejections {
-			f := judge.New(api.Undecodable, x.Kind, describeRejection(x))
+			f := judge.New(callstats.Undecodable, x.Kind, describeRejection(x))
 			calls := callsOf(plan.Vitals, x.Handler)
 			inUse := calls > 0
 			if x.Name == api.SharedState {
@@ -52,11 +53,11 @@ func (r *run) rejections(ctx context.Context, hosts []api.NodeReport) (found []j
 }
 
 // callsOf returns how often a host has called a handler, also shortly before its last deploy. v may be nil.
-func callsOf(v *api.Vitals, h api.Handler) int64 {
+func callsOf(v *api.Vitals, h callstats.Handler) int64 {
 	if v == nil {
 		return 0
 	}
-	c := judge.NewTable(v.Counts, v.Inherited)[h.Topic(api.Errors)]
+	c := judge.NewTable(v.Counts, v.Inherited)[h.Topic(callstats.Errors)]
 	return c.Events + c.Others
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/limpet-games/limpet/internal/base/callstats"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/judge"
 )
@@ -27,7 +28,7 @@ func (r *run) failing(name string, s api.RestartState) error {
 	}
 	var causes []string
 	for _, c := range judge.NewTable(cmp.Or(s.Vitals, new(api.Vitals)).Counts).Sorted() {
-		if c.Event == api.RoomFailed {
+		if c.Event == callstats.RoomFailed {
 			causes = append(causes, fmt.Sprintf("%s of kind %s %s: %q", counted(int(c.Events), "room"), c.Kind, c.Of, c.Text))
 		}
 	}
@@ -43,10 +44,10 @@ func (r *run) failing(name string, s api.RestartState) error {
 func (r *run) lonePanics(v *api.Vitals) (n int64) {
 	othersHadTime := v.Age() >= min(settleTime, r.Canary)
 	for _, c := range v.Counts {
-		if c.Event != api.Panicked || c.Events-c.Repeats >= judge.SeveralPlayers {
+		if c.Event != callstats.Panicked || c.Events-c.Repeats >= judge.SeveralPlayers {
 			continue
 		}
-		calls := api.Topic{Kind: c.Kind, Event: api.Errors, Of: c.Of}
+		calls := callstats.Topic{Kind: c.Kind, Event: callstats.Errors, Of: c.Of}
 		stoppedWorking := othersHadTime && judge.NewTable(v.Counts)[calls].Others == 0 && r.usedToWork(calls)
 		if !stoppedWorking {
 			n += c.Events
@@ -56,7 +57,7 @@ func (r *run) lonePanics(v *api.Vitals) (n int64) {
 }
 
 // usedToWork reports whether any host has had a successful call of a handler before the rollout.
-func (r *run) usedToWork(calls api.Topic) bool {
+func (r *run) usedToWork(calls callstats.Topic) bool {
 	for _, plan := range r.plans {
 		if v := plan.Vitals; v != nil && judge.NewTable(v.Counts, v.Inherited)[calls].Others > 0 {
 			return true

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/callstats"
 	"github.com/limpet-games/limpet/internal/base/sys/display"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
@@ -203,12 +204,12 @@ func (t *trial) findingsOf(p api.Problem) (found []judge.Finding) {
 
 // eventOf returns the event of a problem that can halt a rollout. Lag counts only if the rooms' own work makes them unplayable,
 // because a busy machine says nothing about a build.
-func eventOf(p api.Problem) (_ api.EventType, halts bool) {
+func eventOf(p api.Problem) (_ callstats.EventType, halts bool) {
 	switch p.Code {
 	case health.HandlersFail.Code:
-		return api.Errors, true
+		return callstats.Errors, true
 	case health.InputsUndecodable.Code:
-		return api.Undecodable, true
+		return callstats.Undecodable, true
 	case health.CodeSlow.Code, health.StateLarge.Code:
 		return api.Slow, p.Severity == api.Critical
 	}

@@ -7,13 +7,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/callstats"
 	"github.com/limpet-games/limpet/internal/ops/api"
 )
 
 // These tests have the harmless deploys that look most like bad ones.
 
-func (s *second) count(e api.EventType, of string, events, repeats, others int64) {
-	s.counts = append(s.counts, api.Count{Topic: api.Topic{Kind: "reef", Event: e, Of: of}, Events: events, Repeats: repeats, Others: others})
+func (s *second) count(e callstats.EventType, of string, events, repeats, others int64) {
+	s.counts = append(s.counts, callstats.Count{Topic: callstats.Topic{Kind: "reef", Event: e, Of: of}, Events: events, Repeats: repeats, Others: others})
 }
 
 func TestPanicsOfFewPlayersHaltNoRollout(t *testing.T) {
@@ -36,10 +37,10 @@ func TestPanicsOfFewPlayersHaltNoRollout(t *testing.T) {
 					calls := c.worked
 					if n.build == "v2" {
 						calls, s.panics = c.works, 1
-						s.count(api.Panicked, "request Buy", 1, min(1, int64(age/time.Second/c.players)), 0)
+						s.count(callstats.Panicked, "request Buy", 1, min(1, int64(age/time.Second/c.players)), 0)
 					}
 					if age%(20*time.Second) == 19*time.Second {
-						s.count(api.Errors, "request Buy", 0, 0, calls)
+						s.count(callstats.Errors, "request Buy", 0, 0, calls)
 					}
 				}
 				if c.halts {
@@ -69,7 +70,7 @@ func TestSharedFieldsOfOpenPagesAreProtected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newModelCluster(t)
 		m.install("v2", "g1")
-		m.rejections = []api.Rejection{{Handler: api.Handler{Kind: "reef", Name: api.SharedState}, Obsolete: "shared.gold"}}
+		m.rejections = []api.Rejection{{Handler: callstats.Handler{Kind: "reef", Name: api.SharedState}, Obsolete: "shared.gold"}}
 		m.rollout("", 1, "v1 v1 v1 g1", `json:"OLD,renamed"`, `Obsolete: []string{"shared.gold"}`)
 		m.rejections[0].Kind = "deserted"
 		m.rollout("", 0, "v2 v2 v2 g1")
@@ -77,7 +78,7 @@ func TestSharedFieldsOfOpenPagesAreProtected(t *testing.T) {
 }
 
 func TestOnlyTypesInUseAreProtected(t *testing.T) {
-	sell := api.Handler{Kind: "reef", Name: "request", Type: "Sell"}
+	sell := callstats.Handler{Kind: "reef", Name: "request", Type: "Sell"}
 	renamed, removed := api.Rejection{Handler: sell, Obsolete: "Sell.Price"}, api.Rejection{Handler: sell, TypeRemoved: true}
 	for i, c := range []struct {
 		change  api.Rejection
@@ -96,7 +97,7 @@ func TestOnlyTypesInUseAreProtected(t *testing.T) {
 				m.rejections = []api.Rejection{c.change}
 				m.behave = func(_ *modelNode, age time.Duration, s *second) {
 					if age < c.sentFor {
-						s.count(api.Errors, "request Sell", 0, 0, 1)
+						s.count(callstats.Errors, "request Sell", 0, 0, 1)
 					}
 				}
 				if c.refusal == "" {

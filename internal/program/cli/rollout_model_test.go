@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/callstats"
 	"github.com/limpet-games/limpet/internal/base/sys/version"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/judge"
@@ -22,7 +23,7 @@ import (
 type second struct {
 	panics, lost int64
 	crash        bool
-	counts       []api.Count
+	counts       []callstats.Count
 }
 
 // modelNode is a node of a modelCluster.

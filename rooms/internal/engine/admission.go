@@ -9,9 +9,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/limpet-games/limpet/internal/base/callstats"
 	"github.com/limpet-games/limpet/internal/base/sys/metric"
-	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/ops/callstats"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/actor/admit"
@@ -43,7 +42,7 @@ func newAdmitter(reg prometheus.Registerer, stats *callstats.Stats, kinds map[st
 	for name, k := range kinds {
 		if admit.FuncOf(k) != nil {
 			a.running[name], names = make(chan struct{}, maxAdmitCalls), append(names, name)
-			a.counts[name] = stats.Counter(api.Handler{Kind: name, Name: "admit"})
+			a.counts[name] = stats.Counter(callstats.Handler{Kind: name, Name: "admit"})
 		}
 	}
 	f := factory{reg}

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/base/callstats"
 	"github.com/limpet-games/limpet/internal/base/peer"
-	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/judge"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/admit"
@@ -139,7 +139,7 @@ func TestAdmitFailsOnlyItsOwnPlayer(t *testing.T) {
 		if b.want(3, "attached"); b.joined.Load() != 2 {
 			t.Errorf("Join was called %d times", b.joined.Load())
 		}
-		if got := judge.NewTable(b.host.Calls.Counts())[api.Topic{Kind: "bouncer", Event: api.Errors, Of: "admit"}]; got.Others != 3 || got.Events != 4 {
+		if got := judge.NewTable(b.host.Calls.Counts())[callstats.Topic{Kind: "bouncer", Event: callstats.Errors, Of: "admit"}]; got.Others != 3 || got.Events != 4 {
 			t.Errorf("counted %+v", got)
 		}
 	})

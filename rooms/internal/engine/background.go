@@ -67,3 +67,21 @@ func (b *backgroundRooms) unloadsEarly(r *room, idleAt time.Time) bool {
 	next := r.actor.Next()
 	return next.IsZero() || next.After(idleAt)
 }
+
+// A Pacer limits how fast background rooms start, so that they leave the CPU to players. Its methods must be safe for
+// concurrent use.
+type Pacer interface {
+	// Follow reports the load of the host's CPUs, which is 1 at the limit. It is called regularly while the host has players.
+	Follow(now time.Time, load float64)
+	// Allowed returns how many rooms may start now, up to most.
+	Allowed(now time.Time, most int) int
+	// Started reports that n of those have started.
+	Started(n int)
+}
+
+// unpaced is the Pacer without a limit.
+type unpaced struct{}
+
+func (unpaced) Follow(time.Time, float64)         {}
+func (unpaced) Allowed(_ time.Time, most int) int { return most }
+func (unpaced) Started(int)                       {}

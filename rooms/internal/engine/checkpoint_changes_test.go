@@ -17,6 +17,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
+	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
 	"github.com/limpet-games/limpet/rooms/internal/save/saving"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/test/support/memstore"
@@ -229,7 +230,7 @@ func TestDeltasAreResults(t *testing.T) {
 	inSaver(t, largeKind(), nil, func(s *saver) {
 		s.play(3, 0)
 		l := s.load()
-		base, err := copies.Open("tally", l.Data, snapshot.Journal{})
+		base, err := envelope.Open("tally", l.Data, snapshot.Journal{})
 		body, _, rest := actor.Fold(base.Body, 0, l.Journal.Entries)
 		if err != nil || len(rest) > 0 || !bytes.Contains(body, []byte("move 4")) || bytes.Contains(base.Body, []byte("move 4")) {
 			s.Errorf("%d entries are no results, or lack the last move: %v", len(rest), err)

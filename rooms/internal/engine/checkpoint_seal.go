@@ -7,7 +7,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
+	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
 	"github.com/limpet-games/limpet/snapshot"
 )
 
@@ -40,7 +40,7 @@ func (r *room) newCheckpoint(now time.Time, c snapshot.Claim, body []byte, cut a
 		pool = &states
 	}
 	state := pool.Get().(*[]byte)
-	*state = copies.SealState((*state)[:0], r.savedAt(now), body)
+	*state = envelope.SealState((*state)[:0], r.savedAt(now), body)
 	return unsealed{
 		version: cut.StateVersion(), state: state, pool: pool, metrics: r.metrics, kind: r.kind.Name,
 		req: snapshot.SaveRequest{Claim: c, Seq: s.seq, Journal: cut.Journal(), Extra: pendingBytes(r.actor)},

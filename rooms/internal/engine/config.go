@@ -16,7 +16,6 @@ import (
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/internal/base/sys/pressure"
 	"github.com/limpet-games/limpet/internal/base/sys/timer"
-	"github.com/limpet-games/limpet/internal/node/overload"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/storeloss"
@@ -59,6 +58,8 @@ type Config struct {
 	NewestBackup func(context.Context) (storeloss.Backup, error)
 	// Seal wraps another store with the keys of Store, for reading backups. It may be nil if Store is not sealed.
 	Seal func(snapshot.Store) (snapshot.Store, error)
+	// Rest returns how long a scan of the store pauses after some work.
+	Rest func(now time.Time, worked time.Duration) time.Duration
 	// CheckpointBytes is the store's limit on the size of a checkpoint; default snapshot.DefaultMaxBytes.
 	CheckpointBytes int
 	// Writer limits the checkpoint queue. New overrides its Store, OnState, Log and Metrics.
@@ -102,7 +103,7 @@ type Config struct {
 	Mesh       *link.Mesh            // must not be running yet: New registers handlers on it
 	Alarms     *timer.Clock          // wakes rooms and must outlive the host; nil uses one runtime timer per room
 	Pressure   func() pressure.Level // for load shedding; nil means no limit
-	Background *overload.Pacer       // paces scans, and the rooms that reminders start; nil means no limit
+	Background Pacer                 // paces the rooms that no player has asked for; nil means no limit
 	CPULoad    func() float64        // 1 at the limit; nil means idle
 	CPU        func() pressure.CPU   // of the process, for the watchdog; may be nil
 	Embedded   bool                  // the process has other hosts, whose rooms may have the same names
@@ -129,6 +130,9 @@ func (c *Config) setDefaults() {
 	setDefault(&c.maxReminded, maxReminded)
 	setDefault(&c.MaxArrivals, 64)
 	setDefault(&c.ArrivalBytes, 256<<20)
+	if c.Background == nil {
+		c.Background = unpaced{}
+	}
 }
 
 func setDefault[T int | time.Duration](v *T, to T) {

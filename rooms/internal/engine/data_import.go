@@ -11,8 +11,8 @@ import (
 	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms/internal/engine/claim"
-	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
 	"github.com/limpet-games/limpet/rooms/internal/manage/stored"
+	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -153,7 +153,7 @@ func (c *stateImport) encode(r *room, old []byte, version uint32) []byte {
 	body, cut, err := c.Draft.Encode(r.actor)
 	var data []byte
 	if err == nil {
-		data, err = snapshot.Encode(head, copies.SealState(nil, now, body))
+		data, err = snapshot.Encode(head, envelope.SealState(nil, now, body))
 	}
 	if limit := cmp.Or(r.host.cfg.CheckpointBytes, snapshot.DefaultMaxBytes); err == nil && r.durable() && len(data) > limit {
 		err = fmt.Errorf("the checkpoint would have %d bytes, and the limit of --checkpoint-bytes is %d", len(data), limit)
@@ -164,7 +164,7 @@ func (c *stateImport) encode(r *room, old []byte, version uint32) []byte {
 		c.done <- badRequest("%s", brief(err))
 		return nil
 	}
-	if data, err = snapshot.Encode(head, copies.SealState(nil, now, old)); err == nil {
+	if data, err = snapshot.Encode(head, envelope.SealState(nil, now, old)); err == nil {
 		err = c.Keep(r.host.table.runCtx(), r.host.Copies, api.StoredCopy{Claim: r.claim, Data: data})
 	}
 	if err != nil {

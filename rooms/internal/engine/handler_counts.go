@@ -7,8 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/ops/callstats"
+	"github.com/limpet-games/limpet/internal/base/callstats"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/kind/route"
@@ -31,17 +30,17 @@ type kindHandlers struct {
 
 func newKindHandlers(stats *callstats.Stats, k *rooms.Kind) *kindHandlers {
 	all := &kindHandlers{timed: map[string]*callstats.Counter{}}
-	stats.Timer(api.Handler{Kind: k.Name, Name: handlerNames[actor.OnTick]})
+	stats.Timer(callstats.Handler{Kind: k.Name, Name: handlerNames[actor.OnTick]})
 	for h, name := range handlerNames {
-		all.untyped[h], all.typed[h] = stats.Counter(api.Handler{Kind: k.Name, Name: name}), map[string]*callstats.Counter{}
+		all.untyped[h], all.typed[h] = stats.Counter(callstats.Handler{Kind: k.Name, Name: name}), map[string]*callstats.Counter{}
 		for _, r := range k.Routes {
 			if r := route.Route(r); string(r.Role()) == name && r.Role() != route.Join && r.Role() != route.Configure {
-				all.typed[h][r.Name()] = stats.Counter(api.Handler{Kind: k.Name, Name: name, Type: r.Name()})
+				all.typed[h][r.Name()] = stats.Counter(callstats.Handler{Kind: k.Name, Name: name, Type: r.Name()})
 			}
 		}
 	}
 	for _, name := range append(actor.CallNames(), otherMethods, tickOrState, inputOrRequest, handlerNames[actor.OnJoin]) {
-		all.timed[name] = stats.Timer(api.Handler{Kind: k.Name, Name: handlerName(name)})
+		all.timed[name] = stats.Timer(callstats.Handler{Kind: k.Name, Name: handlerName(name)})
 	}
 	return all
 }

@@ -11,8 +11,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"github.com/limpet-games/limpet/internal/base/callstats"
 	"github.com/limpet-games/limpet/internal/base/peer"
-	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
@@ -85,7 +85,7 @@ func TestHandlerTimesAreExportedFromTheStart(t *testing.T) {
 			l, p, _ := joined(t, n, "reef/a")
 			l.send(peer.KindLeave, peer.AppendLeave(nil, p.who, 1))
 			time.Sleep(5 * time.Second)
-			if all := n.Calls.Read(); !slices.ContainsFunc(all, func(c api.Calls) bool { return c.Name == want && c.Seconds > 0 }) {
+			if all := n.Calls.Read(); !slices.ContainsFunc(all, func(c callstats.Calls) bool { return c.Name == want && c.Seconds > 0 }) {
 				t.Errorf("no time was spent in %s: %+v", want, all)
 			}
 			if after := testutil.CollectAndCount(n.Calls); after != before {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/base/cluster/link"
+	"github.com/limpet-games/limpet/internal/node/overload"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/test/support/localnet"
@@ -175,5 +176,6 @@ func newRouted(cfg Config) (*Host, error) {
 	for i, k := range cfg.Kinds {
 		cfg.Kinds[i] = methods.Routed(k)
 	}
+	cfg.Rest = (*overload.Pacer)(nil).Rest
 	return New(cfg)
 }

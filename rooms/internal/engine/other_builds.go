@@ -20,7 +20,7 @@ func (h *Host) initBuilds() {
 	h.Declared = declared.New(declared.Config{Build: build, Kinds: h.kinds, Store: h.Tables(), Log: h.log})
 	h.builds = builds.New(builds.Config{
 		Node: cfg.Node, Build: compat.Describe(build, time.Now(), slices.Concat(cfg.Kinds, cfg.Program)), Identity: identityOf(build),
-		Declared: h.Declared, Host: buildsHost{h.migrator, h.readsStored}, Store: h.Tables(), Mesh: cfg.Mesh, Log: h.log, Metrics: cfg.Metrics,
+		CheckData: h.Declared.Check, Host: buildsHost{h.migrator, h.readsStored}, Store: h.Tables(), Mesh: cfg.Mesh, Log: h.log, Metrics: cfg.Metrics,
 	})
 	h.migrator.builds, h.claims.spare = h.builds, h.spareStored
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
+	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -97,7 +97,7 @@ func storedReceipts(l snapshot.LoadResult) ([]actor.Receipt, error) {
 	if l.Err != nil {
 		return nil, l.Err
 	}
-	c, err := copies.Open(l.Claim.Room.Kind(), l.Data, l.Journal)
+	c, err := envelope.Open(l.Claim.Room.Kind(), l.Data, l.Journal)
 	if err != nil {
 		return nil, err
 	}

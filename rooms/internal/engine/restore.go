@@ -18,7 +18,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
-	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
+	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
 	"github.com/limpet-games/limpet/rooms/internal/save/saving"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -41,7 +41,7 @@ func (h *Host) storedState(k rooms.Kind, g grant) (startState, error) {
 	if g.Data == nil {
 		return startState{journal: g.Journal, progress: g.progress, made: g.made, request: g.request}, nil
 	}
-	c, err := copies.Open(k.Name, g.Data, g.Journal)
+	c, err := envelope.Open(k.Name, g.Data, g.Journal)
 	if err != nil {
 		return startState{}, err
 	}
@@ -226,7 +226,7 @@ func LoadStored(kinds map[string]rooms.Kind, room wire.RoomID, l snapshot.LoadRe
 	if o, archived := snapshot.ReadOrigin(l.Note); archived {
 		l.Claim.Incarnation = o.Incarnation
 	}
-	c, err := copies.Open(k.Name, l.Data, l.Journal)
+	c, err := envelope.Open(k.Name, l.Data, l.Journal)
 	if err != nil {
 		return nil, err
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
+	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/test/support/memstore"
 	"github.com/limpet-games/limpet/wire"
@@ -73,11 +73,11 @@ func TestRestoredRoomKnowsTheAgeOfItsCheckpoint(t *testing.T) {
 
 func TestStateEnvelope(t *testing.T) {
 	now := time.UnixMilli(1_800_000_000_123)
-	at, body, err := copies.OpenState(copies.SealState(nil, now, []byte("state")))
+	at, body, err := envelope.OpenState(envelope.SealState(nil, now, []byte("state")))
 	if err != nil || !at.Equal(now) || string(body) != "state" {
 		t.Errorf("opened as %v %q %v", at, body, err)
 	}
-	if _, _, err := copies.OpenState(make([]byte, 7)); err == nil {
+	if _, _, err := envelope.OpenState(make([]byte, 7)); err == nil {
 		t.Error("a truncated state is taken")
 	}
 }
@@ -159,7 +159,7 @@ func TestLongCheckpointIsStored(t *testing.T) {
 		if err != nil || len(state) < sealAside {
 			t.Fatalf("a checkpoint of %d bytes is stored: %v", len(state), err)
 		}
-		_, body, _ := copies.OpenState(state)
+		_, body, _ := envelope.OpenState(state)
 		look, err := actor.InspectCheckpoint(body)
 		if got, _ := look.State().(map[string]any); err != nil || len(got["Got"].([]any)) != 3 {
 			t.Errorf("stored: %.200v, %v", got, err)

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
+	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/storeloss"
 	"github.com/limpet-games/limpet/wire"
@@ -62,7 +62,7 @@ func isWrittenSince(l snapshot.LoadResult, t time.Time) bool {
 	if !time.UnixMilli(int64(l.Claim.Epoch)).Before(t) {
 		return true
 	}
-	c, err := copies.Open(l.Claim.Room.Kind(), l.Data, l.Journal)
+	c, err := envelope.Open(l.Claim.Room.Kind(), l.Data, l.Journal)
 	return l.Err == nil && err == nil && !c.At.Before(t)
 }
 
@@ -136,7 +136,7 @@ func (l *storeLoss) forgetMended(ctx context.Context) error {
 	var mended []wire.RoomID
 	for i, s := range stored {
 		if s.Err == nil {
-			_, s.Err = copies.Open(some[i].Kind(), s.Data, s.Journal)
+			_, s.Err = envelope.Open(some[i].Kind(), s.Data, s.Journal)
 		}
 		if s.Err == nil || errors.Is(s.Err, snapshot.ErrNoRoom) {
 			mended = append(mended, some[i])

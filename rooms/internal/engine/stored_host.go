@@ -15,6 +15,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
 	"github.com/limpet-games/limpet/rooms/internal/manage/retention"
 	"github.com/limpet-games/limpet/rooms/internal/manage/stored"
+	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -35,7 +36,7 @@ func (h *Host) initStored() {
 	}
 	h.Stored = stored.New(stored.Config{
 		Node: cfg.Node, Claims: storedClaims{h.claims}, Store: cfg.Store, Seal: cfg.Seal, Copies: h.Copies, Retention: h.retention, Log: h.log,
-		Reader: &copies.Reader{Store: cfg.Store, Kinds: served, Load: LoadStored, NewTimer: cfg.Alarms.New, Rest: cfg.Background.Rest},
+		Reader: &copies.Reader{Store: cfg.Store, Kinds: served, Load: LoadStored, NewTimer: cfg.Alarms.New, Rest: cfg.Rest},
 		Host: storedHost{cfg: cfg, operators: h.Commands.operatorSlots, archives: h.archives, reminders: h.reminders,
 			supervisor: h.Supervisor, versions: h.Versions},
 	})
@@ -174,7 +175,7 @@ func (retentionHost) Inspect(l snapshot.LoadResult) (look actor.CheckpointSummar
 	if l.Err != nil {
 		return look, saved, l.Err
 	}
-	c, err := copies.Open(l.Claim.Room.Kind(), l.Data, l.Journal)
+	c, err := envelope.Open(l.Claim.Room.Kind(), l.Data, l.Journal)
 	if err == nil {
 		look, err = actor.InspectCheckpoint(c.Body, c.Journal.Entries...)
 	}

@@ -6,8 +6,7 @@ import (
 	"path"
 	"strings"
 
-	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/ops/callstats"
+	"github.com/limpet-games/limpet/internal/base/callstats"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -32,5 +31,5 @@ func countFailure(stats *callstats.Stats, id wire.RoomID, how string, cause erro
 		function, place, _ := strings.Cut(p.At(), " ")
 		text = fmt.Sprintf("panic in %s (%s): %v", path.Base(function), path.Base(place), p.Value)
 	}
-	stats.Tally(api.Topic{Kind: id.Kind(), Event: api.RoomFailed, Of: how}).Add(callstats.Nobody, text)
+	stats.Tally(callstats.Topic{Kind: id.Kind(), Event: callstats.RoomFailed, Of: how}).Add(callstats.Nobody, text)
 }

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/base/callstats"
 	"github.com/limpet-games/limpet/internal/ops/judge"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/test/support/methods"
@@ -32,10 +32,10 @@ func TestFailuresAreCountedByPlayerAndCause(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		all := judge.NewTable(n.Calls.Counts())
-		if c := all[api.Topic{Kind: "reef", Event: api.Errors, Of: "input Walk"}]; c.Events != 2 || c.Repeats != 1 || c.Others != 1 {
+		if c := all[callstats.Topic{Kind: "reef", Event: callstats.Errors, Of: "input Walk"}]; c.Events != 2 || c.Repeats != 1 || c.Others != 1 {
 			t.Errorf("two errors of one player, and a refusal, count as %+v", c)
 		}
-		cause := all[api.Topic{Kind: "reef", Event: api.RoomFailed, Of: "failed"}].Text
+		cause := all[callstats.Topic{Kind: "reef", Event: callstats.RoomFailed, Of: "failed"}].Text
 		if !strings.Contains(cause, "(tallies_test.go:") || !strings.HasSuffix(cause, "no winner") {
 			t.Errorf("the cause of the failure is %q", cause)
 		}

@@ -11,8 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/ops/callstats"
+	"github.com/limpet-games/limpet/internal/base/callstats"
 )
 
 func TestARouteThatMostlyFailsIsReported(t *testing.T) {
@@ -34,7 +33,7 @@ func TestARouteThatMostlyFailsIsReported(t *testing.T) {
 		"e2eee2e":              `/auth/try has failed 5 of its last 7 requests: "invalid_grant"`,
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			counter := new(callstats.Stats).Counter(api.Handler{Name: "http"})
+			counter := new(callstats.Stats).Counter(callstats.Handler{Name: "http"})
 			s := &Server{mux: outer, failures: new(Failures), calls: map[string]*callstats.Counter{"/auth/": counter}}
 			for _, outcome := range requests {
 				time.Sleep(5 * time.Minute)

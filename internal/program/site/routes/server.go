@@ -18,11 +18,10 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/base/callstats"
 	"github.com/limpet-games/limpet/internal/base/cluster/link"
 	"github.com/limpet-games/limpet/internal/base/sys/quiet"
 	"github.com/limpet-games/limpet/internal/node/opshttp"
-	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/ops/callstats"
 )
 
 // finishTimeout is how long a host that stops or restarts waits for the requests in flight.
@@ -58,7 +57,7 @@ func NewServer(cfg ServerConfig) (*Server, error) {
 	calls := map[string]*callstats.Counter{}
 	for _, r := range cfg.Routes {
 		patterns = append(patterns, r.Pattern)
-		calls[r.Pattern] = cfg.Calls.Counter(api.Handler{Name: "http", Type: r.Pattern})
+		calls[r.Pattern] = cfg.Calls.Counter(callstats.Handler{Name: "http", Type: r.Pattern})
 	}
 	s := &Server{mux: mux, calls: calls, failures: cfg.Failures, tunnels: newTunnels(cfg.Mesh), log: quiet.Log(cfg.Log, 5, time.Second),
 		panics: prometheus.NewCounter(prometheus.CounterOpts{Name: "limpet_http_panics_total",

@@ -1,5 +1,4 @@
-// Package builds keeps a room from dropping what another build has written. Packages compat and declared say what a build would
-// lose.
+// Package builds keeps a room from dropping what another build has written. Package compat says what a build would lose.
 //
 // A payload that a room cannot read waits while its sender runs the build that wrote it, because the rollout soon changes the
 // build of one of the two. Then it is read, or fails as a whole. Nothing here holds data: the room does not accept the payload,
@@ -26,7 +25,6 @@ import (
 	"github.com/limpet-games/limpet/internal/base/sys/recent"
 	"github.com/limpet-games/limpet/internal/base/sys/version"
 	"github.com/limpet-games/limpet/rooms/internal/kind/compat"
-	"github.com/limpet-games/limpet/rooms/internal/manage/declared"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -48,12 +46,13 @@ type Config struct {
 	Node     directory.NodeID
 	Build    *compat.Build
 	Identity version.Identity
-	Declared *declared.Fields
-	Host     Host
-	Store    snapshot.Tables
-	Mesh     *link.Mesh // must not be running yet; nil on a host without links
-	Log      zerolog.Logger
-	Metrics  prometheus.Registerer // may be nil
+	// CheckData returns why the data of a client, a backend or an HTTP route must be rejected, or "".
+	CheckData func(compat.Payload) string
+	Host      Host
+	Store     snapshot.Tables
+	Mesh      *link.Mesh // must not be running yet; nil on a host without links
+	Log       zerolog.Logger
+	Metrics   prometheus.Registerer // may be nil
 }
 
 // Limits of a Mediator.
@@ -149,7 +148,7 @@ func (m *Mediator) Judge(p compat.Payload) compat.Verdict {
 
 // judgeOutsider decides about the data of a client, a backend or an HTTP route, which does not name its author.
 func (m *Mediator) judgeOutsider(p compat.Payload) compat.Verdict {
-	if why := m.cfg.Declared.Check(p); why != "" {
+	if why := m.cfg.CheckData(p); why != "" {
 		return compat.Verdict{Action: compat.Reject, Why: why}
 	}
 	return compat.Verdict{}

@@ -1,9 +1,7 @@
 package copies
 
 import (
-	"encoding/binary"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"hash/crc32"
 	"strconv"
@@ -14,6 +12,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -148,14 +147,6 @@ func (e entry) decode(data []byte) (Copy, error) {
 	return Copy{StoredCopy: room, Cause: e.Cause, Change: e.Change, Why: string(s.Why), Edit: edit, Time: e.Time}, nil
 }
 
-// OpenState splits the state in a checkpoint's envelope into the room's clock and the room's own encoding.
-func OpenState(state []byte) (at time.Time, body []byte, err error) {
-	if len(state) < 8 {
-		return at, nil, errors.New("checkpoint state is truncated")
-	}
-	return time.UnixMilli(int64(binary.BigEndian.Uint64(state))), state[8:], nil
-}
-
 // SavedAt returns the time of a room's last write.
 func SavedAt(c api.StoredCopy) (time.Time, error) {
 	if n := len(c.Journal.Entries); n > 0 {
@@ -166,20 +157,13 @@ func SavedAt(c api.StoredCopy) (time.Time, error) {
 	if err != nil {
 		return time.Time{}, err
 	}
-	at, _, err := OpenState(state)
+	at, _, err := envelope.OpenState(state)
 	return at, err
-}
-
-// SealState appends the state in a checkpoint's envelope:
-//
-//	u64 the room's clock, in Unix milliseconds | the room's own encoding.
-func SealState(b []byte, now time.Time, body []byte) []byte {
-	return append(binary.BigEndian.AppendUint64(b, uint64(now.UnixMilli())), body...)
 }
 
 // Encode returns a copy whose checkpoint has the given body.
 func Encode(c snapshot.Claim, version uint32, at time.Time, body []byte) (api.StoredCopy, error) {
 	head := snapshot.Header{Kind: c.Room.Kind(), StateVersion: version, Incarnation: c.Incarnation, Epoch: c.Epoch, Seq: 1}
-	data, err := snapshot.Encode(head, SealState(nil, at, body))
+	data, err := snapshot.Encode(head, envelope.SealState(nil, at, body))
 	return api.StoredCopy{Claim: c, Data: data}, err
 }

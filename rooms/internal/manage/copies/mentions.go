@@ -6,13 +6,14 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/userroom"
 	"github.com/limpet-games/limpet/rooms/internal/save/codec"
+	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
 
 // mentions reports whether a stored room has a user's ID, or the name of the user's rooms, in its own name or its data.
 func (d *Reader) mentions(id wire.RoomID, l snapshot.LoadResult, user string) (bool, error) {
-	c, err := Open(id.Kind(), l.Data, l.Journal)
+	c, err := envelope.Open(id.Kind(), l.Data, l.Journal)
 	if err != nil {
 		return false, err
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/save/codec"
+	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -69,7 +70,7 @@ var errNeverSaved = errors.New("room has not been saved yet")
 // Read returns the state of a stored room, and sets the time, the runtime and the losses of s.
 func (d *Reader) Read(k *rooms.Kind, l snapshot.LoadResult, s *api.Exported, o codec.ExportOptions) (any, error) {
 	lost := (*actor.Losses)(&s.Lost)
-	c, err := Open(k.Name, l.Data, l.Journal)
+	c, err := envelope.Open(k.Name, l.Data, l.Journal)
 	if err != nil {
 		return nil, err
 	}

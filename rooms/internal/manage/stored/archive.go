@@ -5,7 +5,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
-	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
+	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -47,7 +47,7 @@ func (s *Rooms) PutBack(ctx context.Context, as wire.RoomID) (wire.RoomID, error
 	err = s.retryFenced(ctx, func() (err error) {
 		id, err = snapshot.Unarchive(ctx, s.cfg.Store, as, lease.Released(s.cfg.Node), s.cfg.Claims.NewNonce(),
 			func(o snapshot.Origin, c snapshot.Claim, state []byte, j *snapshot.Journal) (_ []byte, err error) {
-				if state, *j, err = copies.ApplyDeltas(state, *j); err != nil {
+				if state, *j, err = envelope.ApplyDeltas(state, *j); err != nil {
 					return nil, err
 				}
 				if snapshot.IsOriginal(as) {

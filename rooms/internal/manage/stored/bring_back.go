@@ -11,6 +11,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
+	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -83,7 +84,7 @@ func (s *Rooms) bringBack(ctx context.Context, c copies.Copy) (err error) {
 	}
 	needsReplay := len(c.Journal.Entries) > 0
 	prepare := func(from snapshot.Origin, next snapshot.Claim, state []byte, j *snapshot.Journal) (_ []byte, err error) {
-		if state, *j, err = copies.ApplyDeltas(state, *j); err != nil {
+		if state, *j, err = envelope.ApplyDeltas(state, *j); err != nil {
 			return nil, err
 		}
 		if !needsReplay {
@@ -118,16 +119,16 @@ func (s *Rooms) reopened(ctx context.Context, from snapshot.Origin, state []byte
 	if err != nil {
 		return nil, err
 	}
-	at, body, err := copies.OpenState(state)
+	at, body, err := envelope.OpenState(state)
 	if err == nil {
 		body, err = actor.Reopen(body, outcomes, at)
 	}
-	return copies.SealState(nil, at, body), err
+	return envelope.SealState(nil, at, body), err
 }
 
 // folded returns a copy whose checkpoint includes its journal. One that needs a replay stays as it is.
 func folded(c copies.Copy) (api.StoredCopy, error) {
-	last, err := copies.Open(c.Claim.Room.Kind(), c.Data, c.Journal)
+	last, err := envelope.Open(c.Claim.Room.Kind(), c.Data, c.Journal)
 	if err != nil {
 		return c.StoredCopy, err
 	}

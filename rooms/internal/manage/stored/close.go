@@ -11,6 +11,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
 	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
 	"github.com/limpet-games/limpet/rooms/internal/save/batch"
+	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -81,7 +82,7 @@ var errStartedToClose = reason.With(&wire.Error{Code: wire.CodeBusy, RetryMS: 20
 // startToClose starts a room that has messages in flight, and then returns errStartedToClose. Only a live room settles
 // them as it closes. It returns nil if the room has none, or cannot start.
 func (s *Rooms) startToClose(ctx context.Context, l snapshot.LoadResult) error {
-	c, err := copies.Open(l.Claim.Room.Kind(), l.Data, l.Journal)
+	c, err := envelope.Open(l.Claim.Room.Kind(), l.Data, l.Journal)
 	var content actor.CheckpointSummary
 	if err == nil {
 		content, err = actor.InspectCheckpoint(c.Body, c.Journal.Entries...)

@@ -12,6 +12,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/mail/courier"
 	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
 	"github.com/limpet-games/limpet/rooms/internal/save/batch"
+	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -117,7 +118,7 @@ func (g *GoneCheck) load(ctx context.Context, id wire.RoomID) (l snapshot.LoadRe
 // hasAccepted reports whether an archived room has accepted a message that the sender of a returned batch still waits
 // for. An archive that this build cannot read holds up nobody.
 func hasAccepted(archive snapshot.LoadResult, p *mail.Packet) bool {
-	c, err := copies.Open(p.To.Room.Kind(), archive.Data, archive.Journal)
+	c, err := envelope.Open(p.To.Room.Kind(), archive.Data, archive.Journal)
 	if err == nil && c.Body != nil && actor.LastAccepted(c.Body, p.From) >= max(p.Last, 1) {
 		return true
 	}

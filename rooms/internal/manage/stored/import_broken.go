@@ -8,6 +8,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
 	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
+	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -54,7 +55,7 @@ func (s *Rooms) repaired(k *rooms.Kind, l snapshot.LoadResult, c *Import) (req s
 	if s.cfg.Host.WrittenVersion(*k) != k.StateVersion {
 		return req, errors.New("the last rollout is not confirmed: confirm it, or roll back")
 	}
-	last, err := copies.Open(k.Name, l.Data, l.Journal)
+	last, err := envelope.Open(k.Name, l.Data, l.Journal)
 	head, at, body := last.Header, last.At, last.Body
 	head.Kind = k.Name
 	if err == nil && len(last.Journal.Entries) > 0 { // members cannot resume from this checkpoint, and are rewound
@@ -73,7 +74,7 @@ func (s *Rooms) repaired(k *rooms.Kind, l snapshot.LoadResult, c *Import) (req s
 	}
 	head.StateVersion, head.Incarnation, head.Epoch, head.Seq = k.StateVersion, l.Claim.Incarnation, l.Claim.Epoch, head.Seq+1
 	req = snapshot.HandOffRequest{Claim: l.Claim, Holder: lease.Released(s.cfg.Node), Nonce: s.cfg.Claims.NewNonce(), Seq: head.Seq, Journal: l.Journal.Last()}
-	if req.Data, err = snapshot.Encode(head, copies.SealState(nil, at, body)); err == nil {
+	if req.Data, err = snapshot.Encode(head, envelope.SealState(nil, at, body)); err == nil {
 		_, err = s.cfg.Reader.Replay(l.Claim.Room, snapshot.LoadResult{Claim: l.Claim, Data: req.Data, Note: l.Note}, nil)
 	}
 	return req, err

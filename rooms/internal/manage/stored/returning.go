@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
+	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -18,7 +18,7 @@ const unarchivedDelay = time.Second
 // It may add to the journal.
 func (s *Rooms) prepareUnarchived(ctx context.Context, c snapshot.Claim, state []byte, j *snapshot.Journal) ([]byte, error) {
 	idle := false // a state that this build cannot read may be another build's
-	if at, body, err := copies.OpenState(state); err == nil || state == nil {
+	if at, body, err := envelope.OpenState(state); err == nil || state == nil {
 		content, err := actor.InspectCheckpoint(body)
 		hasWork := content.Unfinished || content.Exchanges || !content.Alarm.IsZero()
 		idle = err == nil && !hasWork && len(j.Entries) == 0
@@ -33,7 +33,7 @@ func (s *Rooms) prepareUnarchived(ctx context.Context, c snapshot.Claim, state [
 			return actor.RaiseMessageFloor(b, s.cfg.Host.Now().Add(unarchivedDelay))
 		}
 		if raised, entries, err := actor.Amend(body, j.Entries, raise); err == nil {
-			state, j.Entries = copies.SealState(nil, at, raised), entries
+			state, j.Entries = envelope.SealState(nil, at, raised), entries
 		}
 	}
 	if idle {
@@ -49,9 +49,9 @@ func settleCopy(from wire.Incarnation, state []byte, j snapshot.Journal) ([]byte
 		if entries, err := actor.SettleJournal(j.Entries, from); err == nil {
 			j.Entries = entries
 		}
-	} else if at, body, err := copies.OpenState(state); err == nil {
+	} else if at, body, err := envelope.OpenState(state); err == nil {
 		if body, err = actor.SettleCheckpoint(body, from); err == nil {
-			state = copies.SealState(nil, at, body)
+			state = envelope.SealState(nil, at, body)
 		}
 	}
 	return state, j

@@ -7,14 +7,12 @@ import (
 	"testing/synctest"
 	"time"
 	"unicode/utf8"
-
-	"github.com/limpet-games/limpet/internal/ops/api"
 )
 
 func TestMostFrequentRecentText(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var s Stats
-		c := s.Counter(api.Handler{Kind: "reef", Name: "input"})
+		c := s.Counter(Handler{Kind: "reef", Name: "input"})
 		for i := range 1000 {
 			c.Failed(Nobody, fmt.Sprint("no row ", i))
 			c.Failed(Nobody, strings.Repeat("x", i%100))

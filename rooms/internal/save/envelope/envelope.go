@@ -1,6 +1,10 @@
-package copies
+// Package envelope reads and writes what surrounds a room's own encoding in the store: the room's clock, and the deltas that
+// follow its checkpoint. Package snapshot has the outer layer, with the header and the compression.
+package envelope
 
 import (
+	"encoding/binary"
+	"errors"
 	"fmt"
 	"time"
 
@@ -59,4 +63,19 @@ func openState(state []byte, j snapshot.Journal) (c Checkpoint, err error) {
 		}
 	}
 	return c, nil
+}
+
+// OpenState splits the state in a checkpoint's envelope into the room's clock and the room's own encoding.
+func OpenState(state []byte) (at time.Time, body []byte, err error) {
+	if len(state) < 8 {
+		return at, nil, errors.New("checkpoint state is truncated")
+	}
+	return time.UnixMilli(int64(binary.BigEndian.Uint64(state))), state[8:], nil
+}
+
+// SealState appends the state in a checkpoint's envelope:
+//
+//	u64 the room's clock, in Unix milliseconds | the room's own encoding.
+func SealState(b []byte, now time.Time, body []byte) []byte {
+	return append(binary.BigEndian.AppendUint64(b, uint64(now.UnixMilli())), body...)
 }

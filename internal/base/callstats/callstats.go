@@ -8,26 +8,24 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-
-	"github.com/limpet-games/limpet/internal/ops/api"
 )
 
 // Stats holds a counter for each handler. It is a prometheus.Collector, and safe for concurrent use. The zero value is
 // ready to use.
 type Stats struct {
 	// Inherited is the baseline from the previous process. It is constant once the host runs.
-	Inherited []api.Count
+	Inherited []Count
 
 	mu       sync.Mutex
 	counters []*Counter // guarded by mu, like byName
-	byName   map[api.Handler]*Counter
+	byName   map[Handler]*Counter
 
 	tallies sync.Map // Topic to *Tally
 }
 
 // Counter holds the tallies of one handler. It is safe for concurrent use.
 type Counter struct {
-	handler api.Handler
+	handler Handler
 	invalid atomic.Int64
 	time    atomic.Int64 // nanoseconds
 
@@ -38,23 +36,23 @@ type Counter struct {
 // Counter returns the counter of a handler that can return an error. The program must have a fixed number of handlers,
 // so no part of h may come from a player. It should ask for all at startup, because Prometheus misses the first events
 // of a counter that it has not seen at 0.
-func (s *Stats) Counter(h api.Handler) *Counter { return s.counter(h, true) }
+func (s *Stats) Counter(h Handler) *Counter { return s.counter(h, true) }
 
 // Timer is like Counter, for a handler of which only the time is counted.
-func (s *Stats) Timer(h api.Handler) *Counter { return s.counter(h, false) }
+func (s *Stats) Timer(h Handler) *Counter { return s.counter(h, false) }
 
-func (s *Stats) counter(h api.Handler, returns bool) *Counter {
+func (s *Stats) counter(h Handler, returns bool) *Counter {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c := s.byName[h]
 	if c == nil {
 		if s.byName == nil {
-			s.byName = map[api.Handler]*Counter{}
+			s.byName = map[Handler]*Counter{}
 		}
-		c = &Counter{handler: h, errors: s.Tally(h.Topic(api.Errors)), panics: s.Tally(h.Topic(api.Panicked))}
+		c = &Counter{handler: h, errors: s.Tally(h.Topic(Errors)), panics: s.Tally(h.Topic(Panicked))}
 		if returns {
-			untyped := api.Handler{Kind: h.Kind, Name: h.Name}
-			c.undecodable = s.Tally(untyped.Topic(api.Undecodable))
+			untyped := Handler{Kind: h.Kind, Name: h.Name}
+			c.undecodable = s.Tally(untyped.Topic(Undecodable))
 		}
 		s.byName[h], s.counters = c, append(s.counters, c)
 	}
@@ -85,9 +83,9 @@ func (c *Counter) Invalid(player, text string) {
 // Took adds to the time spent in the handler.
 func (c *Counter) Took(d time.Duration) { c.time.Add(int64(d)) }
 
-func (c *Counter) read() api.Calls {
+func (c *Counter) read() Calls {
 	n := c.errors.read()
-	return api.Calls{Handler: c.handler, Calls: n.Events + n.Others, Errors: n.Events, Invalid: c.invalid.Load(),
+	return Calls{Handler: c.handler, Calls: n.Events + n.Others, Errors: n.Events, Invalid: c.invalid.Load(),
 		Seconds: time.Duration(c.time.Load()).Seconds(), Text: n.Text}
 }
 
@@ -98,12 +96,12 @@ func (s *Stats) all() []*Counter {
 }
 
 // Read returns the counts of the handlers that have any, since the program started. s may be nil.
-func (s *Stats) Read() (all []api.Calls) {
+func (s *Stats) Read() (all []Calls) {
 	if s == nil {
 		return nil
 	}
 	for _, c := range s.all() {
-		if counts := c.read(); counts != (api.Calls{Handler: c.handler}) {
+		if counts := c.read(); counts != (Calls{Handler: c.handler}) {
 			all = append(all, counts)
 		}
 	}

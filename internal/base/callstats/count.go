@@ -1,4 +1,4 @@
-package api
+package callstats
 
 // EventType is a type of event by which a build is judged. Its value is the first part of a finding's name.
 type EventType string
@@ -9,14 +9,6 @@ const (
 	Undecodable EventType = "undecodable" // data that reached its handler; the handler's name
 	RoomFailed  EventType = "failed"      // nothing; what the rooms did, such as "panicked"
 	Panicked    EventType = "panicked"    // nothing; the handler's name and type. These are the RoomFailed of players' actions
-)
-
-// The events that are not counted.
-const (
-	Slow    EventType = "slow"    // a kind's rooms lag
-	Lost    EventType = "lost"    // the build has no place for stored data of a kind
-	Retired EventType = "retired" // the build no longer serves a kind
-	Expired EventType = "expired" // the build's KeepFor would delete stored rooms of a kind
 )
 
 // Topic is an event in one part of a game.

@@ -1,4 +1,4 @@
-package api
+package callstats
 
 import "strings"
 

@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"github.com/cespare/xxhash/v2"
-
-	"github.com/limpet-games/limpet/internal/ops/api"
 )
 
 // Tally counts an event. It is safe for concurrent use.
@@ -29,7 +27,7 @@ type Tally struct {
 const Nobody = ""
 
 // Tally returns the tally of a topic. No part of the topic may come from a player.
-func (s *Stats) Tally(of api.Topic) *Tally {
+func (s *Stats) Tally(of Topic) *Tally {
 	t, ok := s.tallies.Load(of)
 	if !ok {
 		t, _ = s.tallies.LoadOrStore(of, new(Tally))
@@ -56,20 +54,20 @@ func (t *Tally) Add(player, text string) {
 // AddOthers counts n occasions without the event.
 func (t *Tally) AddOthers(n int) { t.others.Add(int64(n)) }
 
-func (t *Tally) read() api.Count {
+func (t *Tally) read() Count {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return api.Count{Events: t.events, Repeats: t.repeats, Others: t.others.Load(), Text: t.texts.top()}
+	return Count{Events: t.events, Repeats: t.repeats, Others: t.others.Load(), Text: t.texts.top()}
 }
 
 // Counts returns the tallies that have counted anything since the program started. s may be nil.
-func (s *Stats) Counts() (all []api.Count) {
+func (s *Stats) Counts() (all []Count) {
 	if s == nil {
 		return nil
 	}
 	for of, t := range s.tallies.Range {
 		if c := t.(*Tally).read(); c.Events+c.Others > 0 {
-			c.Topic = of.(api.Topic)
+			c.Topic = of.(Topic)
 			all = append(all, c)
 		}
 	}
