@@ -239,6 +239,9 @@ func (h *Host) startActivationLocked(f *pendingActivation) {
 	})
 }
 
+// massFailover is the number of rooms that start concurrently from which restored ones postpone their first checkpoint.
+const massFailover = 4
+
 // claimAndStart claims a room, loads it and starts it.
 func (h *Host) claimAndStart(ctx context.Context, f *pendingActivation) (directory.Location, error) {
 	began := time.Now()
@@ -273,7 +276,7 @@ func (h *Host) claimAndStart(ctx context.Context, f *pendingActivation) (directo
 	g.progress = new(progress)
 	r, err := h.runWithTimeout(g.progress, func() (r *room, err error) {
 		if r, err = h.loadOrRepair(ctx, f.kind, g); err == nil && g.isMade() && r.durable() {
-			first, err = r.encode(time.Now(), r.claim)
+			first, err = r.save.EncodeFirst(time.Now())
 		}
 		return r, err
 	})
@@ -292,7 +295,7 @@ func (h *Host) claimAndStart(ctx context.Context, f *pendingActivation) (directo
 	stopped := r.actor.Stopped()
 	r.usage, r.lastUsed = usageOf(f, &g), f.lastUsed
 	if f.floor > 0 && g.Data != nil && !stopped && !f.unrequested && h.table.starting() >= massFailover {
-		r.postponeFirstSave()
+		r.save.PostponeFirst(r.began)
 	}
 	if !h.addLive(r) {
 		r.discard()

@@ -158,7 +158,7 @@ func (ls *roomLookups) deliver(ctx context.Context, l admit.Lookup) (admit.Looku
 
 // runLookup is called by the room's loop. It returns the journal entry for which the reply must wait.
 func (r *room) runLookup(now time.Time, c *lookupCommand) (entry uint64, err error) {
-	if r.journal.frozen {
+	if r.save.Paused() {
 		return 0, errWaitsForStore
 	}
 	if r.readNeedsWrite() {
@@ -173,5 +173,5 @@ func (r *room) runLookup(now time.Time, c *lookupCommand) (entry uint64, err err
 // readNeedsWrite reports whether a read must wait for an entry of its own, and not only for those before it. That entry
 // stores what ticks have changed, or proves that no other host has taken the room over.
 func (r *room) readNeedsWrite() bool {
-	return r.actor.Ticks() || !r.host.lease.Granted() || !r.holdsClaim()
+	return r.actor.Ticks() || !r.host.lease.Granted() || !r.HoldsClaim()
 }

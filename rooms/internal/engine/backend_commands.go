@@ -131,7 +131,7 @@ func (r *room) refuseCommand(o *roomCommand) *wire.Error {
 	switch {
 	case r.actor.HasReceipt(o.tell.ID):
 		return nil
-	case r.journal.frozen:
+	case r.save.Paused():
 		return errWaitsForStore
 	case o.archive == nil:
 		return nil

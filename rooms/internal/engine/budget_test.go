@@ -11,7 +11,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/engine/runqueue"
-	"github.com/limpet-games/limpet/rooms/internal/save/saving"
+	"github.com/limpet-games/limpet/rooms/internal/save"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -132,15 +132,15 @@ func TestBudgetFollowsTheStore(t *testing.T) {
 	withSender(t, 0, func(c *messageCluster, _ func(string)) {
 		for _, step := range []struct {
 			delay time.Duration
-			want  saving.Budget
-		}{{saturatedStore, saving.Least}, {time.Millisecond, saving.Full}} {
+			want  save.Budget
+		}{{saturatedStore, save.Least}, {time.Millisecond, save.Full}} {
 			c.host.intercept(func(_ string, do func()) error {
 				time.Sleep(step.delay)
 				do()
 				return nil
 			})
 			time.Sleep(15 * time.Second)
-			if got := c.host.budget.get(); got != step.want {
+			if got := c.host.saves.Budget(); got != step.want {
 				c.t.Errorf("with calls of %v, the budget is %v, want %v", step.delay, got, step.want)
 			}
 		}

@@ -17,8 +17,8 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
+	"github.com/limpet-games/limpet/rooms/internal/save"
 	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
-	"github.com/limpet-games/limpet/rooms/internal/save/saving"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/test/support/memstore"
 	"github.com/limpet-games/limpet/test/support/methods"
@@ -155,15 +155,15 @@ func TestWhichSavesAreWhole(t *testing.T) {
 func TestIdleRoomReplacesItsChangesWithACheckpointOnce(t *testing.T) {
 	for _, k := range []rooms.Kind{largeKind(), journaled(tallyKind())} {
 		inSaver(t, k, nil, func(s *saver) {
-			if s.play(2, saving.MaxBaseAge/3); s.journalBytes() == 0 {
+			if s.play(2, save.MaxBaseAge/3); s.journalBytes() == 0 {
 				s.Fatal("the room has not saved its changes alone")
 			}
-			time.Sleep(saving.MaxBaseAge / 3)
+			time.Sleep(save.MaxBaseAge / 3)
 			seq := s.mem.saved(one).Seq
 			if s.wantStored(s.made); s.journalBytes() > 0 {
 				s.Error("the changes still follow an old checkpoint")
 			}
-			if time.Sleep(3 * saving.MaxBaseAge); s.mem.saved(one).Seq != seq {
+			if time.Sleep(3 * save.MaxBaseAge); s.mem.saved(one).Seq != seq {
 				s.Error("the idle room is saved again")
 			}
 		})
@@ -326,7 +326,7 @@ func TestQuietJournaledRoomSavesOnlyWhenItsCheckpointExpires(t *testing.T) {
 			s.Errorf("%d saves for 20 moves, and unsaved for %.0f s", i.Saves-before, i.Unsaved)
 		}
 		s.wantStored(s.made)
-		time.Sleep(3 * saving.MaxBaseAge)
+		time.Sleep(3 * save.MaxBaseAge)
 		if n := info().Saves - before; n != 1 || s.journalBytes() > 0 {
 			s.Errorf("%d saves of the idle room leave a journal of %d bytes, want one and none", n, s.journalBytes())
 		}

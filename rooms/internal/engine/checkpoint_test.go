@@ -13,6 +13,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/save"
 	"github.com/limpet-games/limpet/rooms/internal/save/recentwrites"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -27,7 +28,7 @@ func paddedKind(size, random int) (k rooms.Kind, pad []byte) {
 }
 
 func TestPeriodicCheckpointsSkipPoorCompression(t *testing.T) {
-	const saves = skipCompressions + 10
+	const saves = 40 // compression is tried again after 30
 	for name, c := range map[string]struct{ random, limit, compressed int }{
 		"compression saves 30%":  {2310, 0, 2},
 		"compression saves 70%":  {990, 0, saves},
@@ -89,22 +90,6 @@ func TestSavedRoomNeedsNoStoreToStop(t *testing.T) {
 	})
 }
 
-func TestCompressionIsTriedAgainWhenTheStateGrows(t *testing.T) {
-	var c compression
-	if c.tried(3000, 2900, false); !c.skip(4000, 0) || c.skip(40_000, 0) {
-		t.Error("want a similar state skipped, and a much larger one compressed")
-	}
-}
-
-func TestRoomThatIsSavedOftenIsCompressedForLess(t *testing.T) {
-	for _, often := range []bool{false, true} {
-		var c compression
-		if c.tried(5000, 3000, often); c.skip(5000, 0) == often {
-			t.Errorf("saved often: %t; skips compression: %t", often, c.skipped)
-		}
-	}
-}
-
 func TestMassFailoverPostponesOnlyUnchangedRooms(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		starting := tallyKind()
@@ -160,7 +145,7 @@ func TestMassFailoverPostponesOnlyUnchangedRooms(t *testing.T) {
 		if p.waitAck(t, 2, 2); time.Since(sent) > 300*time.Millisecond {
 			t.Errorf("an input became durable after %s", time.Since(sent))
 		}
-		if time.Sleep(2 * failoverPause); len(unsaved()) > 0 {
+		if time.Sleep(2 * save.FailoverPause); len(unsaved()) > 0 {
 			t.Errorf("never saved: %v", unsaved())
 		}
 	})

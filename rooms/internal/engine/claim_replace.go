@@ -18,9 +18,7 @@ func (r *room) replaceClaim(cause claim.Event, call func(context.Context) (grant
 	if r.onClaim(cause) != claim.RequestClaim {
 		return
 	}
-	if r.journaled() {
-		r.journal.tail.Pause()
-	}
+	r.save.PauseJournal()
 	r.request(evReclaimed, call)
 }
 
@@ -57,7 +55,7 @@ func (r *room) claimReplaced(g *grant, err error) error {
 	r.claimed.requests--
 	switch r.onClaim(responseOf(err)) {
 	case claim.PassOn:
-		r.runCallbacks(g.ClaimResult, r.host.cfg.SaveTimeout)
+		r.save.RunCallbacks(g.ClaimResult, r.host.cfg.SaveTimeout)
 		if err := r.failed(); err != nil {
 			return err
 		}
@@ -81,9 +79,7 @@ func (r *room) claimReplaced(g *grant, err error) error {
 
 // resumeClaim continues under the old claim, after a request that has had no effect.
 func (r *room) resumeClaim() {
-	if r.journalIsStored() {
-		r.journal.tail.Resume()
-	}
+	r.save.ResumeJournal()
 	r.verifyClaim()
 }
 

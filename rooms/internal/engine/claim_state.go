@@ -20,8 +20,11 @@ type claimState struct {
 // claimState returns the state of the instance's claim. It is safe for concurrent use.
 func (r *room) claimState() claim.State { return claim.State(r.claimed.state.Load()) }
 
-// holdsClaim reports whether the instance may save, unload or migrate.
-func (r *room) holdsClaim() bool { return r.claimState() == claim.Held }
+// HoldsClaim reports whether the instance may save, unload or migrate.
+func (r *room) HoldsClaim() bool { return r.claimState() == claim.Held }
+
+// Closes reports whether the room's tombstone is in flight, or waits for a new claim.
+func (r *room) Closes() bool { return r.claimState().Closes() }
 
 // hasEnded reports whether the instance is ending, or has ended. It is safe for concurrent use.
 func (r *room) hasEnded() bool { return r.claimState().HasEnded() }
@@ -42,15 +45,8 @@ func (r *room) onClaim(e claim.Event) claim.Action {
 	}
 }
 
-// fenced handles the news that the store has a newer claim. An error ends the instance.
-func (r *room) fenced() error {
-	if r.onClaim(claim.Fenced) == claim.Stop {
-		return errFenced
-	}
-	return nil
-}
-
-// fenceNow is like fenced, for other goroutines. An open room sends nothing under a granted lease after it has returned.
+// fenceNow tells the instance from another goroutine that the store has a newer claim.
+// An open room sends nothing under a granted lease after it has returned.
 func (r *room) fenceNow() {
 	for {
 		from := r.claimState()

@@ -149,7 +149,7 @@ func (cl *claimer) claimOnce(ctx context.Context, req snapshot.ClaimRequest) (sn
 		if err != nil {
 			return snapshot.ClaimResult{}, err
 		}
-		if err := cl.recentWrites.ensure(ctx, req.Room); err != nil {
+		if err := cl.recentWrites.Ensure(ctx, req.Room); err != nil {
 			return snapshot.ClaimResult{}, fmt.Errorf("%w: %s", errRecovering, err.Error()) // not wrapped: it is not the claim's result
 		}
 		if err := cl.checkNotLost(ctx, req.Room); err != nil { // after the gate, whose guard fails if the store is lost from now on

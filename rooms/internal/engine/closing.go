@@ -20,7 +20,7 @@ type closeRequest struct {
 // closeRoom writes the tombstone, once. Members learn that the room has ended only after it is stored, unless the kind
 // has no durability.
 func (r *room) closeRoom(now time.Time, code wire.Code, text string) error {
-	if r.claimState().Closes() {
+	if r.Closes() {
 		return nil
 	}
 	r.actor.HoldAnnouncement(false)

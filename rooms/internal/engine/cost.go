@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"sync/atomic"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
@@ -31,8 +30,6 @@ type roomCost struct {
 	wasSpan  time.Duration
 	now, was costSums
 	buffers  int // bytes
-
-	stored atomic.Int32 // bytes of the last checkpoint, which may be sealed on another goroutine
 }
 
 // costSums are the sums of one bucket. Times are in seconds.

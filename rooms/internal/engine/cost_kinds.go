@@ -81,7 +81,7 @@ func (h *Host) Costs(yield func(*health.Room) bool) {
 		seen.Members, seen.Players = r.status.listing.Members, int(r.status.connected+r.status.watching)
 		seen.BufferBytes = r.calls.cost.buffers
 		r.status.mu.Unlock()
-		seen.Fill = max(float64(r.calls.cost.stored.Load())/limit, float64(seen.StateBytes)/snapshot.MaxState)
+		seen.Fill = max(float64(r.save.StoredBytes())/limit, float64(seen.StateBytes)/snapshot.MaxState)
 		if !yield(&seen) {
 			return
 		}

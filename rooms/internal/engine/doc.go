@@ -11,7 +11,7 @@
 //
 //   - Start: activate.go, creation.go, restore.go, repair.go.
 //   - Running: room.go, loop.go, sleep.go; matchmaking in listing.go and seats.go.
-//   - Durability: checkpoint*.go with package saving, journal.go.
+//   - Durability: saving.go, with package save.
 //   - The claim: claim_state.go and claim_replace.go, with package claim.
 //   - Migration: move.go has the protocol; move_out.go, move_in.go.
 //   - End: closing.go, ending.go.

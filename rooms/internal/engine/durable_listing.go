@@ -111,7 +111,7 @@ func (h *Host) ListDurable(ctx context.Context, o api.ListOrder) api.RoomList {
 func (r *room) durableListing() (l listed, known bool) {
 	r.status.mu.Lock()
 	defer r.status.mu.Unlock()
-	if !r.journaled() {
+	if !r.save.HasJournal() {
 		return listedOf(r.status.listing, int(r.status.connected)), r.status.rev > 0
 	}
 	return r.status.durable.listed, r.status.durable.known

@@ -42,7 +42,7 @@ func (r *room) restAt() time.Time {
 // loaded, so that nothing is lost.
 func (r *room) idleAt() time.Time {
 	at := r.restAt()
-	canBeStored := !r.acksPaused && r.holdsClaim()
+	canBeStored := !r.save.AcksPaused() && r.HoldsClaim()
 	if at.IsZero() || len(r.commands) > 0 || !canBeStored {
 		return time.Time{}
 	}

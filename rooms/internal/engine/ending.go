@@ -11,7 +11,6 @@ import (
 	"github.com/limpet-games/limpet/internal/base/sys/fault"
 	"github.com/limpet-games/limpet/rooms/internal/engine/claim"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
-	"github.com/limpet-games/limpet/rooms/internal/save/recentwrites"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -92,7 +91,7 @@ func (r *room) end(why error) {
 		r.out.reset()
 		r.remove(nil)
 	case errors.As(why, &left):
-		behind := r.unsaved() && !(r.journaled() && r.actor.Journaled()) // no output went beyond the journal
+		behind := r.save.Unsaved() && !r.save.Journaling() // no output went beyond the journal
 		if err := r.stopAndSave(); err != errAbandoned {
 			left.part.leftToStore(r, behind && err != nil && !r.fencedByOwnClose(err))
 			r.remove(nil)
@@ -138,12 +137,7 @@ func (r *room) redirectAfterShutdown(why error) {
 
 // closeInputs closes the mailbox and the journal.
 func (r *room) closeInputs(why error) {
-	if r.journaled() {
-		r.journal.tail.Close()
-		if r.journal.frozen {
-			r.metrics.froze(false)
-		}
-	}
+	r.save.CloseJournal()
 	r.refuseWaiting()
 	r.metrics.ended(why)
 	r.host.table.history.end(r.activation, why)
@@ -211,6 +205,7 @@ func (r *room) remove(next *pendingActivation) {
 	// Gateways' ports may still point to r, so free its memory, unless a stuck call may still use it.
 	if !r.calls.isAbandoned() {
 		r.actor, r.ports, r.in.batch, r.out = nil, nil, eventBatch{}, outbox{}
+		r.save.Free()
 	}
 }
 
@@ -220,30 +215,8 @@ func (r *room) stop() bool {
 	return !r.calls.isAbandoned()
 }
 
-// callbackSaveTimeout is the timeout of each save by runCallbacks in a stopping room. A shutdown allows 1 s for all.
+// callbackSaveTimeout is the timeout of each save for the Durable callbacks of a stopping room. A shutdown allows 1 s for all.
 const callbackSaveTimeout = 400 * time.Millisecond
-
-// callbackRounds is the number of saves by runCallbacks. The second covers the callbacks that those of the first have added.
-const callbackRounds = 2
-
-// runCallbacks saves the room under a claim and runs its pending Durable callbacks, if there are any. They belong to
-// this instance's handler, so the next instance cannot run them.
-func (r *room) runCallbacks(under snapshot.ClaimResult, timeout time.Duration) {
-	for round := 0; round < callbackRounds && r.durable() && r.actor.Waiting() > 0 && r.failed() == nil; round++ {
-		req, err := r.encode(time.Now(), under.Claim)
-		if err == nil {
-			req.Journal = max(req.Journal, under.Journal.Last()) // skip a superseded instance's entries
-			err = r.storeNow(req, timeout)
-		}
-		if err != nil {
-			r.save.Missing()
-			r.log().Warn().Err(err).Int("functions", r.actor.Waiting()).Msg("pending Durable callbacks dropped")
-			return
-		}
-		r.save.safeAt = r.host.rewrites.Uptime() + recentwrites.Window
-		r.actor.Saved(time.Now(), r.save.cut)
-	}
-}
 
 // errAbandoned means that the room's code got stuck and the instance was abandoned.
 var errAbandoned = errors.New("instance was abandoned")
@@ -252,13 +225,13 @@ var errAbandoned = errors.New("instance was abandoned")
 // durability is closed instead. An error other than errAbandoned means that the last changes were not saved.
 func (r *room) stopAndSave() error {
 	if !r.host.Health.unavailableFor(r.id) && !r.host.Health.bypassed.Load() {
-		r.runCallbacks(snapshot.ClaimResult{Claim: r.claim}, callbackSaveTimeout)
+		r.save.RunCallbacks(snapshot.ClaimResult{Claim: r.claim}, callbackSaveTimeout)
 	}
 	if r.calls.isAbandoned() || !r.stop() {
 		return errAbandoned
 	}
 	r.share(time.Now())
-	if r.journaled() { // its last output may be sent only after the save
+	if r.save.HasJournal() { // its last output may be sent only after the save
 		defer r.out.reset()
 	} else {
 		if r.host.lease.Valid() {
@@ -278,16 +251,16 @@ func (r *room) stopAndSave() error {
 		defer cancel()
 		err = r.host.claims.tombstone(ctx, r.claim)
 		r.leaveTasks()
-	case r.durable() && r.needsLastSave():
+	case r.save.NeedsLastSave():
 		err = r.lastSave(r.claim)
-	case r.worthCompacting() && !r.host.Health.unavailableFor(r.id):
+	case r.save.WorthCompacting() && !r.host.Health.unavailableFor(r.id):
 		_ = r.lastSave(r.claim) // the store already has this state
 	}
 	fault.Point("park.saved")
 	if err == nil {
 		r.remindAfterSave()
 	}
-	if err == nil && r.journaled() && r.host.lease.Valid() {
+	if err == nil && r.save.HasJournal() && r.host.lease.Valid() {
 		r.flush()
 	}
 	if err != nil && !r.host.Health.bypassed.Load() && !r.fencedByOwnClose(err) {
@@ -299,47 +272,10 @@ func (r *room) stopAndSave() error {
 	return err
 }
 
-// needsLastSave reports whether a durable room must be saved when it stops.
-func (r *room) needsLastSave() bool {
-	behind := r.actor.Dirty() || !r.save.Settled()
-	mayRollBack := r.host.rewrites.Uptime() < r.save.safeAt
-	return behind || mayRollBack || r.journaled()
-}
-
-// worthCompacting reports whether a room that is unloaded would take less space in the store with another checkpoint.
-func (r *room) worthCompacting() bool {
-	return r.journal.entries > 0 || r.save.compression.worthRepeating()
-}
-
-// lastSave stores the room synchronously. If the store has lost the room or does not respond, the host repeats the
-// write later, because the outage may end in a Redis failover that loses earlier writes too.
-func (r *room) lastSave(c snapshot.Claim) error {
-	if r.host.Health.bypassed.Load() {
-		return errors.New("store is unreachable")
-	}
-	req, err := r.encode(time.Now(), c)
-	if err != nil {
-		return fmt.Errorf("encode last checkpoint: %w", err)
-	}
-	h := r.host
-	err = r.storeNow(req, h.cfg.SaveTimeout)
-	lost := errors.Is(err, snapshot.ErrMissing)
-	if !errors.Is(err, snapshot.ErrFenced) && !errors.Is(err, snapshot.ErrTooBig) && !errors.Is(err, snapshot.ErrBadRequest) {
-		h.claims.recentWrites.addCheckpoint(req)
-	}
-	if lost {
-		err = errors.Join(err, h.claims.recentWrites.ensure(context.Background(), r.id)) // immediately: the host may be shutting down
-	}
-	if err != nil {
-		return fmt.Errorf("store last checkpoint: %w", err)
-	}
-	return nil
-}
-
 // continueUnder passes the room, in memory, to a new instance under another claim.
 func (r *room) continueUnder(g grant) {
 	imported := g.imported.confirm(r)
-	if !r.journaled() && !r.stop() { // a journaled room is encoded before Stop
+	if !r.save.HasJournal() && !r.stop() { // a journaled room is encoded before Stop
 		return
 	}
 	r.out.reset()
@@ -351,14 +287,14 @@ func (r *room) continueUnder(g grant) {
 		replaced = imported.encode(r, body, cut.StateVersion())
 		migrationState, err = r.actor.PackUnsaved(now, math.MaxInt)
 	}
-	if r.journaled() {
+	if r.save.HasJournal() {
 		r.stop()
 	}
 	if r.calls.isAbandoned() {
 		return
 	}
 	from := startState{
-		body: body, seq: r.save.seq, version: cut.StateVersion(), migrationState: migrationState, maxTransit: moveTimeout, successor: true,
+		body: body, seq: r.save.Seq(), version: cut.StateVersion(), migrationState: migrationState, maxTransit: moveTimeout, successor: true,
 		journal: snapshot.Journal{Base: max(r.actor.Recorded(), g.Journal.Last())}, // skip a superseded instance's entries
 	}
 	var n *room
@@ -369,12 +305,7 @@ func (r *room) continueUnder(g grant) {
 		n, err = r.host.runWithTimeout(nil, func() (*room, error) { return r.host.newRoom(*r.kind, g, from) })
 	}
 	if err == nil {
-		n.save.Missing()
-		n.save.SetDue(now)
-		n.journal.needsCheckpoint = n.journaled()
-		if n.journaled() { // the stored journal may end at the same number but differ
-			n.journal.tail.Pause()
-		}
+		n.save.Reclaimed(now)
 		n.activation.How = "reclaimed"
 		if r.host.addSuccessor(n) {
 			n.register()

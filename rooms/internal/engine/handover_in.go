@@ -42,11 +42,10 @@ const (
 )
 
 const (
-	adoptServeTimeout = 3 * time.Second  // for the store; then links are served although rooms still wait
-	waitsAgain        = 5 * time.Second  // between notifications that rooms still wait
-	claimsAhead       = 4                // batches of claims acquired ahead of the rooms
-	staleSaveSpread   = 30 * time.Second // idle adopted rooms are saved within this time
-	adoptParts        = 16               // garbage collections during an adoption
+	adoptServeTimeout = 3 * time.Second // for the store; then links are served although rooms still wait
+	waitsAgain        = 5 * time.Second // between notifications that rooms still wait
+	claimsAhead       = 4               // batches of claims acquired ahead of the rooms
+	adoptParts        = 16              // garbage collections during an adoption
 )
 
 // adoption is the state of adopting the previous process's rooms.
@@ -399,15 +398,7 @@ func (ho *Handover) adoptShared(f *pendingActivation, file *handover.Reader, on 
 	if err != nil {
 		return err
 	}
-	if on.room.Dirty && f.kind.Durability != rooms.None() {
-		r.save.Missing()
-		r.save.changed = now
-		r.journal.needsCheckpoint = r.journaled() // it was running without its journal
-	} else if !r.journaled() {
-		// The store is up to date. Saving all rooms simultaneously would delay those that are still to be adopted.
-		r.save.SetDue(now.Add(f.kind.Durability.Interval()))
-		r.save.Postpone(now.Add(r.host.spread(f.id, staleSaveSpread)))
-	}
+	r.save.Adopted(now, on.room.Dirty)
 	if !ho.starter.addSuccessor(r) {
 		r.discard()
 		return errors.New("host lost its lease during adoption")

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"runtime"
 	"runtime/debug"
 	"slices"
@@ -315,7 +314,7 @@ func (r *room) handInto(now time.Time, p *handoverRun) error {
 	if slices.Contains(p.gone, r.kind.Name) {
 		return errors.New("the next program does not serve its kind")
 	}
-	if r.closesSoon() || r.claimState().Closes() {
+	if r.closesSoon() || r.Closes() {
 		return errors.New("room is closing")
 	}
 	if err := r.storeRemainder(now); err != nil {
@@ -329,13 +328,13 @@ func (r *room) handInto(now time.Time, p *handoverRun) error {
 	if err := r.emit(r.ctx); err != nil {
 		return err
 	}
-	at := handover.Room{Claim: r.claim, Dirty: r.unsaved()}
+	at := handover.Room{Claim: r.claim, Dirty: r.save.Unsaved()}
 	migrationState, err := r.actor.PackUnsaved(now, p.logBytes(r.save.Bytes()))
 	if err != nil {
 		return err
 	}
 	_, err = r.actor.EncodeFor(func(body []byte, cut actor.CheckpointMark) error {
-		at.Saves, at.Journal, at.StateVersion = r.save.seq, cut.Journal(), cut.StateVersion()
+		at.Saves, at.Journal, at.StateVersion = r.save.Seq(), cut.Journal(), cut.StateVersion()
 		p.written.Add(int64(len(body) + len(migrationState)))
 		return p.file.Add(at, body, migrationState)
 	})
@@ -380,7 +379,7 @@ func (r *room) migrateInstead(now time.Time) error {
 // room rolls back to its stored state. For a journaled room that is its last durable entry, which covers all output.
 func (r *room) storeRemainder(now time.Time) error {
 	switch {
-	case r.host.Health.bypassed.Load() && r.journaled() && r.actor.Journaled():
+	case r.host.Health.bypassed.Load() && r.save.Journaling():
 		return errors.New("room needs its journal, but the store is unreachable")
 	case r.host.Health.bypassed.Load() && r.actor.Waiting() > 0:
 		return errors.New("room has pending Durable callbacks, but the store is unreachable")
@@ -390,20 +389,5 @@ func (r *room) storeRemainder(now time.Time) error {
 	if stays, over := r.awaitJournal(); stays != nil || over != nil {
 		return errors.Join(stays, over)
 	}
-	if r.journaled() || r.actor.AwaitsCheckpoint() {
-		return r.saveFirst(now)
-	}
-	return nil
-}
-
-// saveFirst stores the room synchronously, because pending callbacks and durable acks do not survive a handover.
-func (r *room) saveFirst(now time.Time) error {
-	req, err := r.encode(now, r.claim)
-	if err != nil {
-		return err
-	}
-	if err := r.storeNow(req, saveFirstTimeout); err != nil {
-		return fmt.Errorf("save room before handover: %w", err)
-	}
-	return r.saved(now, nil)
+	return r.save.SaveForHandover(now, saveFirstTimeout)
 }

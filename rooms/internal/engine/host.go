@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"hash/maphash"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -27,9 +26,8 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/manage/declared"
 	"github.com/limpet-games/limpet/rooms/internal/manage/retention"
 	"github.com/limpet-games/limpet/rooms/internal/manage/stored"
-	"github.com/limpet-games/limpet/rooms/internal/save/batch"
+	"github.com/limpet-games/limpet/rooms/internal/save"
 	"github.com/limpet-games/limpet/rooms/internal/save/recentwrites"
-	"github.com/limpet-games/limpet/rooms/internal/save/saving"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -58,7 +56,6 @@ type Host struct {
 	makers  map[string]creator.Rule // by kind
 	metrics *metrics
 	clock   *clock.Clock
-	seed    maphash.Seed // for spread
 
 	table    *roomTable
 	gateways *gatewayLinks
@@ -68,9 +65,7 @@ type Host struct {
 	lease     *lease.Lease
 	heartbeat *storeHeartbeat
 	claims    *claimer
-	writer    *snapshot.Writer
-	budget    *saveBudget
-	appender  *batch.Appender
+	saves     *save.Service
 	archives  *receiptArchives
 	reminders *reminders
 	builds    *builds.Mediator
@@ -78,8 +73,7 @@ type Host struct {
 	gone      *stored.GoneCheck
 	retention *retention.Service
 
-	rewrites    *recentwrites.Scheduler
-	checkpoints *recentwrites.Log[wire.RoomID, wire.RoomID] // of live rooms
+	rewrites *recentwrites.Scheduler
 }
 
 var _ directory.Host = (*Host)(nil)
@@ -94,7 +88,7 @@ func New(cfg Config) (*Host, error) {
 	if err != nil {
 		return nil, err
 	}
-	h := &Host{cfg: cfg, log: cfg.Log, kinds: kinds, seed: maphash.MakeSeed(), table: newRoomTable(cfg.Alarms)}
+	h := &Host{cfg: cfg, log: cfg.Log, kinds: kinds, table: newRoomTable(cfg.Alarms)}
 	h.makers = make(map[string]creator.Rule, len(kinds))
 	for name, k := range kinds {
 		h.makers[name] = creator.RuleOf(k)
@@ -154,20 +148,14 @@ func (h *Host) initStore() {
 	}
 	h.Health, h.lease = health, lease.New(lc)
 	h.rewrites = recentwrites.New(cfg.beatInterval(), h.log)
-	h.checkpoints = registerCheckpoints(cfg, h.rewrites, h.table)
+	h.saves = h.newSaves()
 	h.claims = newClaimer(cfg, h.lease, h.table, health.shards.Load, h.rewrites)
 	h.claims.loss = health.loss
 	h.claims.strays = newStrayClaims(h.claims, health, h.clock)
-	h.budget = newSaveBudget(cfg)
 	h.heartbeat = &storeHeartbeat{cfg: cfg, log: h.log, clock: h.clock, metrics: h.metrics, table: h.table, health: health,
-		claims: h.claims, rewrites: h.rewrites, budget: h.budget, onLoss: h.storeLost, trips: newRoundTrips(factory{cfg.Metrics})}
+		claims: h.claims, rewrites: h.rewrites, saves: h.saves, onLoss: h.storeLost, trips: newRoundTrips(factory{cfg.Metrics})}
 	health.lease, health.split = h.lease, lease.NewSplitDetector(h.lease, cfg.Peers, h.heartbeat.sum.Load)
 
-	w := cfg.Writer
-	w.Store, w.Log, w.Metrics, w.Gather = batch.DeltaStore{Store: cfg.Store}, cfg.Log, cfg.Metrics, saving.Gather
-	w.OnState = func(up bool) { health.setDown(&health.writerDown, !up) }
-	h.writer = snapshot.NewWriter(w)
-	h.appender = batch.NewAppender(cfg.Store, h.metrics.appended)
 	h.archives = newReceiptArchives(cfg, h.clock, h.rewrites, func(id wire.RoomID) bool { return h.table.find(id) != nil })
 	h.reminders = newReminders(cfg, h.clock, h.kinds, h.table, health, h.rewrites, h, h.claims.loads)
 }
@@ -229,7 +217,7 @@ func (h *Host) Run(ctx context.Context) error {
 	defer stopLease()
 	var eg errgroup.Group
 	goAll(leased, &eg, h.lease.Run, h.Health.split.Run)
-	goAll(services, &eg, h.writer.Run, h.claims.run, h.Copies.Run, h.appender.Run, h.reminders.writer.run, h.Supervisor.watch,
+	goAll(services, &eg, h.saves.Run, h.claims.run, h.Copies.Run, h.reminders.writer.run, h.Supervisor.watch,
 		h.Supervisor.sweepTroubles, h.gateways.rollCalls.Run,
 		h.heartbeat.run, h.Health.loss.run, h.Health.loss.backups.run, h.rewrites.Run, h.Versions.run, h.archives.run, h.courier.Run, h.gone.Run, h.cfg.afterGate(h.builds.Run))
 	roomsCtx, stopRooms := context.WithCancelCause(services)

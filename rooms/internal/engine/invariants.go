@@ -5,10 +5,9 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/sys/invariant"
 	"github.com/limpet-games/limpet/rooms/internal/engine/claim"
-	"github.com/limpet-games/limpet/rooms/internal/save/saving"
 )
 
-// This file reports to the simulation whether rooms keep the invariants of packages claim and saving.
+// This file reports to the simulation whether rooms keep the invariants of packages claim and save.
 
 func init() {
 	for s := range claim.States {
@@ -57,17 +56,6 @@ func (r *room) checkInvariants(saveBlocked bool) {
 	check((r.claimed.requests > 0) == state.Pending(), "the claim's state disagrees with the requests in flight")
 	check((r.close != nil) == state.Closes(), "the claim's state disagrees with the room's close")
 
-	scheduled := r.save.InFlight() != saving.None || !r.timer.due.IsZero()
-	check(!r.unsaved() || scheduled || saveBlocked, "the room has unsaved changes, and nothing will save them")
-}
-
-// checkSubmission is called before a scheduled checkpoint is submitted.
-func (r *room) checkSubmission() {
-	switch {
-	case !invariant.Observed():
-	case r.claimed.requests > 0:
-		invariant.Violated(string(r.id), "a checkpoint is submitted while a request for the claim is in flight")
-	case r.save.InFlight() != saving.None:
-		invariant.Violated(string(r.id), "a checkpoint is submitted while another is in flight")
-	}
+	scheduled := r.save.InFlight() || !r.timer.due.IsZero()
+	check(!r.save.Unsaved() || scheduled || saveBlocked, "the room has unsaved changes, and nothing will save them")
 }

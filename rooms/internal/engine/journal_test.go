@@ -11,6 +11,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/save"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/test/support/memstore"
 	"github.com/limpet-games/limpet/test/support/methods"
@@ -96,7 +97,7 @@ func TestOutputWaitsForTheJournal(t *testing.T) {
 		resume := h.store.hang()
 		p.moves(1, 3)
 		r := h.table.find("broker/one")
-		until(t, "entries wait", func() bool { n, _, _ := r.journal.tail.Lag(); return n >= 3 })
+		until(t, "entries wait", func() bool { return r.save.Unacknowledged() >= 3 })
 		if got := link.messages(7); len(got) > 0 {
 			t.Errorf("heard %q of what is not stored", got)
 		}
@@ -132,7 +133,7 @@ func TestMoveCausesOneAck(t *testing.T) {
 			}
 			resume := s.store.hang()
 			s.player.input(2, "move 2")
-			time.Sleep(freezeAfter / 2)
+			time.Sleep(save.PauseAfter / 2)
 			if got := durable(); len(got) > 0 {
 				s.Errorf("acks %v while the store hangs", got)
 			}
@@ -236,7 +237,7 @@ func TestAppendsAreBatched(t *testing.T) {
 		}
 		until(t, "all wait", func() bool {
 			for _, r := range h.table.all() {
-				if k, _, _ := r.journal.tail.Lag(); k == 0 {
+				if r.save.Unacknowledged() == 0 {
 					return false
 				}
 			}
@@ -419,7 +420,7 @@ func TestNewerStateIsRefused(t *testing.T) {
 func lateSaver(h *Host, kind rooms.Kind) wire.RoomID {
 	interval := kind.Durability.Interval()
 	for i := 0; ; i++ {
-		if id := wire.RoomID(fmt.Sprintf("broker/%d", i)); h.spread(id, interval) > interval*9/10 {
+		if id := wire.RoomID(fmt.Sprintf("broker/%d", i)); h.saves.Spread(id, interval) > interval*9/10 {
 			return id
 		}
 	}

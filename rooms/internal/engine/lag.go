@@ -2,13 +2,11 @@ package engine
 
 import (
 	"context"
-	"sync/atomic"
 	"time"
 
 	"github.com/limpet-games/limpet/internal/base/cluster/history"
 	"github.com/limpet-games/limpet/internal/base/cluster/link"
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
-	"github.com/limpet-games/limpet/rooms/internal/save/batch"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -25,10 +23,8 @@ type lagWatch struct {
 
 // roomLag is a room's part of the lagWatch.
 type roomLag struct {
-	began, ended time.Duration              // its last step; owned by the loop
-	frozenBy     atomic.Pointer[batch.Tail] // the journal for which the room is paused, or nil
-	standstill   *standstill                // the last that the room has seen; owned by the loop
-	suspended    bool                       // the actor knows that the room is paused for its journal; owned by the loop
+	began, ended time.Duration // its last step; owned by the loop
+	standstill   *standstill   // the last that the room has seen; owned by the loop
 
 	// lostGateway holds why members lost their gateway, until the history has them; owned by the loop.
 	lostGateway map[wire.MemberID]string
@@ -78,10 +74,7 @@ func (w *lagWatch) check(now time.Time, next time.Duration, rooms []*room) {
 			w.delayed(r, history.CauseRoom, due, now, hostStalled)
 			w.delayed(r, history.CauseStore, lapsed, valid, "the room's host could not renew its lease")
 		}
-		if tail := r.calls.lag.frozenBy.Load(); tail != nil {
-			_, _, since := tail.Lag()
-			w.journalLate(r, since, now)
-		}
+		w.journalLate(r, r.save.PausedFor(), now)
 	}
 }
 
@@ -91,18 +84,6 @@ func (w *lagWatch) journalLate(r *room, since, now time.Time) {
 		pause, _ := w.stalls.Ends(now)
 		w.delayed(r, history.CauseStore, history.Later(since, pause), now, slowJournal)
 	}
-}
-
-// noteJournalLag is called whenever a journaled room has decided whether it is paused.
-func (r *room) noteJournalLag(since, now time.Time) {
-	var by *batch.Tail
-	if r.journal.frozen {
-		by = r.journal.tail
-	}
-	if l := &r.calls.lag; l.frozenBy.Load() != by {
-		l.frozenBy.Store(by)
-	}
-	r.host.Supervisor.lag.journalLate(r, since, now)
 }
 
 // noteStep is called at the end of a step. An input that arrives during one step gets its output after the next.

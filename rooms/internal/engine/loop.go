@@ -12,6 +12,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/sys/fault"
 	"github.com/limpet-games/limpet/internal/base/sys/prefetch"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/save"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -76,7 +77,7 @@ func (r *room) prefetch() {
 	prefetch.Value(r.pacing)
 	prefetch.Value(r.messages)
 	prefetch.Value(r.timer.Timer)
-	prefetch.Value(r.journal.tail)
+	r.save.Prefetch()
 	prefetch.Value(r.reminded.write)
 	prefetch.Value(r.status.members)
 	prefetch.Value(r.status.messages)
@@ -84,7 +85,7 @@ func (r *room) prefetch() {
 }
 
 // step handles pending events and due timers. It blocks while the lease is not valid; events then stay in the bounded
-// mailbox.
+// mailbox. Each phase builds on the one before, and an error ends the instance.
 func (r *room) step(ctx context.Context) error {
 	if err := r.host.lease.AwaitValid(ctx); err != nil {
 		return err
@@ -94,52 +95,45 @@ func (r *room) step(ctx context.Context) error {
 		return r.stepContested(now)
 	}
 	defer r.noteStep(now)
-	r.noteStandstill(now)
-	r.adjustClock(now)
-	r.updateStoreState(now)
-	if err := r.advance(ctx, now); err != nil { // events, then time
+
+	r.catchUp(now)
+	if err := r.advance(ctx, now); err != nil {
 		return err
 	}
-	if r.usage == used {
-		r.actor.Used()
-	}
-	r.remind(now)
-	r.writeJournalInTurn()             // before the output that depends on it
-	if err := r.failed(); err != nil { // encoding its result runs user code
+	if err := r.persist(now); err != nil {
 		return err
 	}
-	r.dispatch(now) // before the checkpoint, which it may request
-	if err := r.checkpointOrEnd(now); err != nil {
+	if err := r.deliver(ctx, now); err != nil {
 		return err
 	}
-	if err := r.failed(); err != nil { // encoding runs user code
+	if err := r.report(now); err != nil {
 		return err
 	}
-	r.pace(now)
-	if err := r.emit(ctx); err != nil { // all output of this step
-		return err
-	}
-	if err := r.measure(now); err != nil {
-		return err
-	}
-	r.publish()
-	r.account(now)
-	r.answerCommands() // after publish, so that a listing reflects what was acknowledged
-	saveAt, saveBlocked := r.saveAt(now)
-	r.arm(now, saveAt)
-	r.checkInvariants(saveBlocked)
+	r.arm(now)
 	return nil
 }
 
-// advance handles events and runs ticks and timers, unless the room is paused by journal lag.
+// catchUp tells the room what has happened to its host since the last step: that the process has stood still, that the
+// machine was suspended, or that the store has failed or recovered.
+func (r *room) catchUp(now time.Time) {
+	r.noteStandstill(now)
+	if slept := time.Duration(r.host.heartbeat.slept.Load()); slept != r.suspended {
+		r.actor.Slept(now, slept-r.suspended, r.host.clock.At(now))
+		r.suspended = slept
+	}
+	r.save.UpdateAcks(now)
+}
+
+// advance takes the store's responses. Unless the room is paused by journal lag, it then handles events, and runs ticks and
+// timers.
 func (r *room) advance(ctx context.Context, now time.Time) error {
 	if err := r.handleInternal(now); err != nil {
 		return err
 	}
-	if err := r.readJournalAnswers(now); err != nil {
+	if err := r.readJournal(now); err != nil {
 		return err
 	}
-	if !r.journal.frozen {
+	if !r.save.Paused() {
 		if err := r.takeOutcomes(now); err != nil {
 			return err
 		}
@@ -153,10 +147,51 @@ func (r *room) advance(ctx context.Context, now time.Time) error {
 	return r.failed()
 }
 
+// persist starts the writes for what has happened, or ends a room that is closed or idle. It does not wait for the store.
+//
+// The reminder is first, because neither journal nor checkpoint may store work that has none. The room's outside work
+// starts before the checkpoint, which it may request. Both journal and checkpoint encode the state, which runs the room's
+// code, and so may fail.
+func (r *room) persist(now time.Time) error {
+	if r.usage == used {
+		r.actor.Used()
+	}
+	r.remind(now)
+	r.save.WriteJournal()
+	if err := r.failed(); err != nil {
+		return err
+	}
+	r.dispatch(now)
+	if err := r.checkpointOrEnd(now); err != nil {
+		return err
+	}
+	return r.failed()
+}
+
+// deliver sends the output of this and earlier steps, as far as the journal has what it depends on. That includes the
+// deadlines for gateways which pace may add.
+func (r *room) deliver(ctx context.Context, began time.Time) error {
+	r.pace(began)
+	return r.emit(ctx)
+}
+
+// report publishes the room's status and cost. Only then does it respond to commands, so that a listing reflects what was
+// acknowledged.
+func (r *room) report(began time.Time) error {
+	if err := r.measure(began); err != nil {
+		return err
+	}
+	r.publish()
+	r.account(began)
+	r.answerCommands()
+	return nil
+}
+
 // tick runs the ticks and timers that are due.
 func (r *room) tick(now time.Time) {
 	ran, code := r.actor.TicksRun(), r.calls.cost.code
-	if r.actor.Tick(now); r.actor.Failure() == nil {
+	r.actor.Tick(now)
+	if r.actor.Failure() == nil {
 		r.actor.TicksTook(r.actor.TicksRun()-ran, r.calls.cost.code-code)
 	}
 }
@@ -180,7 +215,7 @@ func (r *room) handleAll(ctx context.Context, now time.Time) error {
 		return nil
 	}
 	r.in.batch = r.box.take(r.in.batch)
-	for r.in.handled = 0; r.in.handled < len(r.in.batch.events); {
+	for r.in.handled = 0; int(r.in.handled) < len(r.in.batch.events); {
 		ev := &r.in.batch.events[r.in.handled]
 		r.in.handled++
 		r.in.counts[ev.kind]++
@@ -267,17 +302,21 @@ func (r *room) handle(now time.Time, ev *event, payload []byte) error {
 		delete(r.ports, ev.port)
 		r.actor.PortAway(now, ev.port)
 	case evSaved:
-		return r.saved(now, ev.err)
+		return r.heed(r.save.Answered(now, ev.err))
 	case evClosed:
 		return r.closed(now, ev.err)
 	case evReclaimed:
 		return r.claimReplaced(ev.grant, ev.err)
 	case evFenced:
-		return r.fenced()
+		return r.heed(save.Fenced)
 	case evReclaim:
 		r.reclaim(ev.floor)
 	case evSaveAgain:
-		r.saveAgain(now)
+		if r.durable() {
+			r.save.SaveAgain(now)
+		} else { // it has only its claim in the store
+			r.verifyClaim()
+		}
 	case evReserve:
 		r.reserve(now, ev.reserve)
 	case evMove:
@@ -314,21 +353,35 @@ func (r *room) attachWith(p *port, a *peer.Attach, attach func()) {
 // long enough that the actor does not suppress the request as a duplicate.
 const resendPause = 250 * time.Millisecond
 
+// resends are the senders that must resend inputs, and when to ask them.
+type resends struct {
+	from map[droppedSender]struct{}
+	at   time.Time
+}
+
+func (s *resends) dueAt() time.Time {
+	if s == nil {
+		return time.Time{}
+	}
+	return s.at
+}
+
 // requestResends asks senders to resend the inputs that a full mailbox dropped. No input has the number 2^64-1, so the
 // actor responds to it with the number that it expects.
 func (r *room) requestResends(now time.Time) {
-	if r.in.droppedFrom == nil && r.in.batch.droppedFrom != nil {
-		r.in.droppedFrom, r.in.resendAt = r.in.batch.droppedFrom, now.Add(resendPause)
-	} else {
-		maps.Copy(r.in.droppedFrom, r.in.batch.droppedFrom)
+	switch dropped := r.in.batch.droppedFrom; {
+	case r.in.resends != nil:
+		maps.Copy(r.in.resends.from, dropped)
+	case dropped != nil:
+		r.in.resends = &resends{dropped, now.Add(resendPause)}
 	}
-	if r.in.droppedFrom == nil || now.Before(r.in.resendAt) {
+	if r.in.resends == nil || now.Before(r.in.resends.at) {
 		return
 	}
-	for l := range r.in.droppedFrom {
+	for l := range r.in.resends.from {
 		r.actor.Input(now, l.port, l.who, ^wire.Input(0), nil)
 	}
-	r.in.droppedFrom, r.in.resendAt = nil, time.Time{}
+	r.in.resends = nil
 }
 
 // checkpointOrEnd starts a due checkpoint, or ends a room that is closed or idle.
@@ -350,14 +403,14 @@ func (r *room) checkpointOrEnd(now time.Time) error {
 	if !ended && r.deletesNow() && r.box.closeIfEmpty() {
 		return errUnused
 	}
-	r.checkpoint(now)
+	r.save.Checkpoint(now)
 	r.reserved.expire(now)
 	if !r.reminded.joined && r.actor.Len() > 0 {
 		r.reminded.joined = true
 		r.host.reminders.background.remove(r)
 	}
 	r.noteEmpty(now, ended)
-	if due := r.idleAt(); !due.IsZero() && !r.journal.frozen && !now.Before(due) {
+	if due := r.idleAt(); !due.IsZero() && !r.save.Paused() && !now.Before(due) {
 		if r.expire(now) {
 			return r.failed()
 		}
@@ -373,14 +426,15 @@ func (r *room) checkpointOrEnd(now time.Time) error {
 }
 
 // arm sets the timer to the next deadline, which may be that of the next checkpoint.
-func (r *room) arm(now, saveAt time.Time) {
-	due := earliest(saveAt, r.journal.wakeAt)
-	if !r.journal.frozen {
-		due = earliest(due, r.reserved.next, r.actor.Next(), r.emptyAt(), r.in.resendAt, r.measureAt(), r.memberListAt(),
+func (r *room) arm(now time.Time) {
+	due, saveBlocked := r.save.Next(now)
+	if !r.save.Paused() {
+		due = earliest(due, r.reserved.next, r.actor.Next(), r.emptyAt(), r.in.resends.dueAt(), r.measureAt(), r.memberListAt(),
 			r.announceAt(), r.remindAt(now))
 	}
 	if !due.IsZero() && due.Before(now) { // a deadline that had passed before this step must not count as lag
 		due = now
 	}
 	r.timer.set(now, due, r.mayRest())
+	r.checkInvariants(saveBlocked)
 }

@@ -105,7 +105,7 @@ func (r *room) noteMessages() {
 // handlePacket passes a packet to the room, unless its tombstone is in flight. The next room of its name may then exist
 // already, and a response from this one would tell that room's peers that it has ended.
 func (r *room) handlePacket(now time.Time, p *mail.Packet) error {
-	if r.claimState().Closes() {
+	if r.Closes() {
 		r.returnPacket(p)
 	} else if !r.keepsOutcomes(p) {
 		r.copyForAuthors(p)
@@ -127,7 +127,7 @@ func (r *room) returnPacket(p *mail.Packet) {
 // awaitMessages keeps a closed room's members waiting for up to closeGrace, while it settles its messages.
 func (r *room) awaitMessages(now time.Time) {
 	s := r.messages
-	if s == nil || s.overdue || r.claimState().Closes() {
+	if s == nil || s.overdue || r.Closes() {
 		return
 	}
 	if s.closedAt.IsZero() {
@@ -143,7 +143,7 @@ func (r *room) awaitMessages(now time.Time) {
 func (r *room) announceAt() time.Time {
 	s := r.messages
 	inCloseGrace := s != nil && !s.closedAt.IsZero() && !s.overdue
-	if inCloseGrace && !r.claimState().Closes() {
+	if inCloseGrace && !r.Closes() {
 		return s.closedAt.Add(closeGrace)
 	}
 	return time.Time{}

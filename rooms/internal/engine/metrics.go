@@ -16,7 +16,6 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/engine/migration"
-	"github.com/limpet-games/limpet/rooms/internal/save/saving"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -40,45 +39,36 @@ type metrics struct {
 	storeLosses     *prometheus.CounterVec
 	storeRecoveries prometheus.Counter
 
-	appendTook  prometheus.Observer
-	appendRooms prometheus.Observer
-	appendFails prometheus.Counter
-	aside       *prometheus.CounterVec
-	moves       *prometheus.CounterVec
-	moveSteps   map[string]prometheus.Observer // by moveSteps; static
-	arrived     *prometheus.CounterVec
-	adopted     *prometheus.CounterVec
+	aside     *prometheus.CounterVec
+	moves     *prometheus.CounterVec
+	moveSteps map[string]prometheus.Observer // by moveSteps; static
+	arrived   *prometheus.CounterVec
+	adopted   *prometheus.CounterVec
 	// restartLosses counts the rooms that lost state in a handover.
 	restartLosses *prometheus.CounterVec
 }
 
 // kindMetrics are the metrics of one kind. A room looks them up once.
 type kindMetrics struct {
-	events            [eventKinds]prometheus.Counter
-	payload           prometheus.Counter
-	drops             prometheus.Counter
-	batch             prometheus.Observer
-	lateness          prometheus.Observer
-	checkpoints       [saving.Reasons]prometheus.Counter
-	checkpointBytes   prometheus.Observer
-	checkpointAge     prometheus.Observer
-	checkpointRefused prometheus.Counter
-	stuck             prometheus.Counter
-	ticks             prometheus.Counter
-	ticksSkipped      prometheus.Counter
-	states            prometheus.Counter
-	stateBytes        prometheus.Counter
-	statesLeftOut     prometheus.Counter
-	frozen            prometheus.Gauge
-	degraded          prometheus.Counter
-	diverged          prometheus.Counter
-	endings           *prometheus.CounterVec
-	movePause         prometheus.Observer
-	moveBytes         prometheus.Observer
-	messages          messageCounters
-	cost              kindCost
-	handlers          *kindHandlers
-	aliases           actor.AliasWatch
+	events        [eventKinds]prometheus.Counter
+	payload       prometheus.Counter
+	drops         prometheus.Counter
+	batch         prometheus.Observer
+	lateness      prometheus.Observer
+	stuck         prometheus.Counter
+	ticks         prometheus.Counter
+	ticksSkipped  prometheus.Counter
+	states        prometheus.Counter
+	stateBytes    prometheus.Counter
+	statesLeftOut prometheus.Counter
+	diverged      prometheus.Counter
+	endings       *prometheus.CounterVec
+	movePause     prometheus.Observer
+	moveBytes     prometheus.Observer
+	messages      messageCounters
+	cost          kindCost
+	handlers      *kindHandlers
+	aliases       actor.AliasWatch
 }
 
 // newMetrics creates the host's metrics and registers them, unless reg is nil.
@@ -107,12 +97,6 @@ func newMetrics(reg prometheus.Registerer, kinds map[string]*rooms.Kind) *metric
 			"Data losses detected in the store, by extent.", metric.By("lost", "everything", "old_writes", "last_writes")),
 		storeRecoveries: f.counter("limpet_host_store_recoveries_total",
 			"Store data losses recent enough for this host to repeat all its writes."),
-		appendTook: f.single("limpet_journal_append_seconds", "Duration of journal append calls.",
-			prometheus.ExponentialBuckets(0.0001, 2, 15)),
-		appendRooms: f.single("limpet_journal_append_rooms", "Rooms per journal append call.",
-			prometheus.ExponentialBuckets(1, 2, 10)),
-		appendFails: f.counter("limpet_journal_append_failures_total",
-			"Journal append calls that got no response from the store."),
 		aside: f.counters("limpet_store_set_aside_total",
 			"Damaged checkpoints and journals set aside in favor of earlier state when a room started.",
 			metric.By("what", "checkpoint", "journal")),
@@ -150,14 +134,6 @@ func (m *metrics) addKinds(f factory, kinds map[string]*rooms.Kind) {
 		prometheus.ExponentialBuckets(1, 4, 8))
 	late := f.histogram("limpet_room_lateness_seconds", "Lag of room timers for ticks, acks and checkpoints.",
 		prometheus.ExponentialBuckets(0.0001, 2, 16))
-	size := f.histogram("limpet_checkpoint_size_bytes", "Stored size of checkpoints.",
-		prometheus.ExponentialBuckets(64, 4, 11))
-	age := f.histogram("limpet_checkpoint_age_seconds", "Age of the oldest change in a checkpoint when it was stored.",
-		prometheus.ExponentialBuckets(0.01, 2, 14))
-	scheduled := f.counters("limpet_checkpoint_scheduled_total", "Checkpoints of running rooms, by kind and reason.", kind,
-		metric.By("reason"))
-	refused := f.counters("limpet_checkpoint_refused_total",
-		"Checkpoints that could not be encoded or were rejected by the store.", kind)
 	stuck := f.counters("limpet_room_stuck_total", "Calls of room code that lasted longer than a second.", kind)
 	ticks := f.counters("limpet_room_ticks_total", "Ticks run.", kind)
 	skipped := f.counters("limpet_room_ticks_skipped_total", "Ticks skipped because rooms were lagging.", kind)
@@ -168,8 +144,6 @@ func (m *metrics) addKinds(f factory, kinds map[string]*rooms.Kind) {
 	endings := f.counters("limpet_room_endings_total", "Room instances ended, by kind and reason. A panic that a room"+
 		" without durability survives also counts as failed.", kind,
 		metric.By("reason", "failed", "reclaimed", "closed", "idle", "shutdown", "moved", "restart", "fenced"))
-	frozen := f.gauges("limpet_journal_frozen_rooms", "Rooms paused by journal lag.", "kind")
-	degraded := f.counters("limpet_journal_degraded_total", "Times a room continued without its journal.", kind)
 	diverged := f.counters("limpet_journal_diverged_total", "Journal replays that diverged from the original run.",
 		kind)
 	pause := f.histogram("limpet_room_move_pause_seconds",
@@ -183,21 +157,16 @@ func (m *metrics) addKinds(f factory, kinds map[string]*rooms.Kind) {
 			movePause: pause.WithLabelValues(name), moveBytes: moveSize.WithLabelValues(name), messages: messages(name),
 			payload: payload.WithLabelValues(name), drops: drops.WithLabelValues(name),
 			batch: batch.WithLabelValues(name), lateness: late.WithLabelValues(name),
-			checkpointBytes: size.WithLabelValues(name), checkpointAge: age.WithLabelValues(name),
-			checkpointRefused: refused.WithLabelValues(name), stuck: stuck.WithLabelValues(name),
+			stuck: stuck.WithLabelValues(name),
 			ticks: ticks.WithLabelValues(name), ticksSkipped: skipped.WithLabelValues(name),
 			states: states.WithLabelValues(name), stateBytes: stateBytes.WithLabelValues(name),
 			statesLeftOut: leftOut.WithLabelValues(name),
-			frozen:        frozen.WithLabelValues(name), degraded: degraded.WithLabelValues(name),
-			diverged: diverged.WithLabelValues(name),
-			handlers: newKindHandlers(&m.calls, kinds[name]),
-			endings:  endings.MustCurryWith(prometheus.Labels{"kind": name}),
+			diverged:      diverged.WithLabelValues(name),
+			handlers:      newKindHandlers(&m.calls, kinds[name]),
+			endings:       endings.MustCurryWith(prometheus.Labels{"kind": name}),
 		}
 		for i, t := range eventNames {
 			k.events[i] = events.WithLabelValues(name, t)
-		}
-		for why := saving.None + 1; why < saving.Reasons; why++ {
-			k.checkpoints[why] = scheduled.WithLabelValues(name, why.String())
 		}
 		m.kinds[name] = k
 	}
@@ -212,25 +181,6 @@ func (m *metrics) sent(messages, outputs, bytes int) {
 	m.out.Add(float64(messages))
 	m.outputs.Add(float64(outputs))
 	m.outBytes.Add(float64(bytes))
-}
-
-// appended counts a call of the appender.
-func (m *metrics) appended(rooms int, took time.Duration, err error) {
-	if err != nil {
-		m.appendFails.Inc()
-		return
-	}
-	m.appendTook.Observe(took.Seconds())
-	m.appendRooms.Observe(float64(rooms))
-}
-
-// froze counts a room that pauses or resumes.
-func (k *kindMetrics) froze(on bool) {
-	if on {
-		k.frozen.Inc()
-	} else {
-		k.frozen.Dec()
-	}
 }
 
 // moved counts a migration attempt.
@@ -372,12 +322,6 @@ func (f factory) gauges(name, help string, labels ...string) *prometheus.GaugeVe
 	g := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: name, Help: help}, labels)
 	f.add(g)
 	return g
-}
-
-func (f factory) single(name, help string, buckets []float64) prometheus.Histogram {
-	h := prometheus.NewHistogram(prometheus.HistogramOpts{Name: name, Help: help, Buckets: buckets})
-	f.add(h)
-	return h
 }
 
 func (f factory) histogram(name, help string, buckets []float64) *prometheus.HistogramVec {

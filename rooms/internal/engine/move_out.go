@@ -110,17 +110,17 @@ func (r *room) moveOut(now time.Time, d *departure) error {
 // checkMove returns an error if the room cannot migrate now.
 func (r *room) checkMove(now time.Time, left time.Duration) error {
 	switch {
-	case r.closesSoon() || r.claimState().Closes():
+	case r.closesSoon() || r.Closes():
 		return errors.New("room is closing")
 	case r.host.Health.unavailable():
 		return errMoveNeedsStore
-	case r.journaled() && (!r.journalIsStored() || r.journal.frozen):
+	case r.save.HasJournal() && (!r.save.JournalIsStored() || r.save.Paused()):
 		return errors.New("room's journal is not in the store")
-	case !r.holdsClaim():
+	case !r.HoldsClaim():
 		return errors.New("room is waiting for a new claim")
 	case r.save.IsRejected():
 		return errors.New("store rejects the room's checkpoint")
-	case r.awaitsReminder():
+	case r.AwaitsReminder():
 		return errors.New("room's reminder is not stored yet")
 	case left > 0 && (r.tasksDelayMove(now) || !r.actor.ReadyToMove(now, left)):
 		return migration.ErrNotReady
@@ -154,11 +154,10 @@ func (r *room) pack(now time.Time) (*encodedRoom, error) {
 		return nil, fmt.Errorf("room is too large to migrate: %d bytes, maximum %d", len(out.data), maxRoomBytes)
 	}
 	if r.durable() {
-		u := r.newCheckpoint(now, r.claim, body, cut)
-		out.save = u.req
-		out.sealing.Go(func() error {
-			req, err := u.seal(nil)
-			out.save.Data = req.Data
+		req, seal := r.save.Pack(now, body, cut)
+		out.save = req
+		out.sealing.Go(func() (err error) {
+			out.save.Data, err = seal()
 			return err
 		})
 	}
@@ -210,7 +209,7 @@ func (r *room) sendTo(d *departure, out *encodedRoom) (snapshot.Holder, error) {
 	defer cancel()
 	c := arriveCall{
 		Nonce: uint64(out.nonce), Room: r.id, Claim: [2]uint64{uint64(r.claim.Incarnation), uint64(r.claim.Epoch)},
-		Saves: r.save.seq, Size: len(out.data), Body: out.body, Journal: out.save.Journal,
+		Saves: r.save.Seq(), Size: len(out.data), Body: out.body, Journal: out.save.Journal,
 		State: out.cut.StateVersion(), Terms: d.to.terms,
 	}
 	for {
@@ -264,13 +263,12 @@ func (r *room) cancelAtTarget(d *departure, out *encodedRoom) bool {
 
 // continueHere resumes the room after a failed migration, unless the instance must end. It then returns why.
 func (r *room) continueHere(now time.Time, d *departure, cause error) error {
-	r.actor.Touch() // the encoded state was not stored
-	r.save.SetDue(now)
+	r.save.Stays(now)
 	switch {
 	case r.ctx.Err() != nil:
 		return d.abort(r, context.Cause(r.ctx))
 	case errors.Is(cause, snapshot.ErrTooBig):
-		r.checkpointRefused(now, cause)
+		r.save.Reject(now, cause)
 	case errors.Is(cause, snapshot.ErrMissing):
 		r.reclaim(0)
 	}

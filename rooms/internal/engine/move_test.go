@@ -131,7 +131,7 @@ func TestJournaledRoomMovesWithItsJournal(t *testing.T) {
 		defer release()
 		w.a.store.onWrite(func() error { <-stored; return nil }) // a hand-off would pass
 		w.p.input(4, "trade")
-		until(t, "the trade waits for the store", func() bool { n, _, _ := r.journal.tail.Lag(); return n > 0 })
+		until(t, "the trade waits for the store", func() bool { return r.save.Unacknowledged() > 0 })
 		moved := make(chan error, 1)
 		go func() { moved <- w.move(t) }()
 		until(t, "the move is under way", func() bool { return r.moving.Load() })

@@ -94,11 +94,3 @@ func (r *room) noteStandstill(now time.Time) {
 		r.actor.Stalled(now, last.from)
 	}
 }
-
-// noteSuspension tells the room when it begins and ceases to be paused because the store does not take its journal.
-func (r *room) noteSuspension(now time.Time, suspended bool) {
-	if suspended != r.calls.lag.suspended {
-		r.calls.lag.suspended = suspended
-		r.actor.Suspend(now)
-	}
-}

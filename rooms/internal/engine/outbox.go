@@ -57,6 +57,9 @@ func (o *outbox) endBatch() {
 	o.begun, o.first = len(o.items), len(o.bytes)
 }
 
+// Bytes returns the size of the output that has not been sent.
+func (o *outbox) Bytes() int { return len(o.bytes) }
+
 // grown returns the bytes of output in the current batch.
 func (o *outbox) grown() int { return len(o.bytes) - o.first }
 
@@ -108,8 +111,8 @@ func (o *outbox) shift(n int) {
 	}
 }
 
-// open releases all items from their dependency on the journal.
-func (o *outbox) open() {
+// Open releases all items from their dependency on the journal.
+func (o *outbox) Open() {
 	for i := range o.items {
 		o.items[i].after = 0
 	}
@@ -124,7 +127,7 @@ func (r *room) share(now time.Time) {
 // emit waits for a valid lease, and then sends the output whose journal entries are durable. After an error the
 // instance ends. The output stays in the outbox, because a room that is stopped may send more, which builds on it.
 func (r *room) emit(ctx context.Context) error {
-	n := r.out.sendable(r.releasedEntry())
+	n := r.out.sendable(r.save.Released())
 	if n == 0 {
 		return nil
 	}

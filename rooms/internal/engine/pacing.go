@@ -88,8 +88,8 @@ func (r *room) pace(began time.Time) {
 	}
 }
 
-// nextSharedTick returns the time of the next tick if the room shares a phase and has ticked in this step, or zero.
-func (r *room) nextSharedTick() time.Time {
+// NextSharedTick returns the time of the next tick if the room shares a phase and has ticked in this step, or zero.
+func (r *room) NextSharedTick() time.Time {
 	if p := r.pacing; p == nil || !p.light || p.ran == r.actor.TicksRun() {
 		return time.Time{}
 	}
@@ -109,7 +109,7 @@ func (r *room) letInputsWait(wait bool) {
 // leavesInputs reports whether a step leaves the mailbox to the next tick. Each response of the store wakes a journaled
 // room. If it handled the inputs that have arrived meanwhile, it would write again, and so on without end.
 func (r *room) leavesInputs(now time.Time) bool {
-	if r.pacing == nil || !r.journaled() || !r.actor.Paced() || r.in.droppedFrom != nil {
+	if r.pacing == nil || !r.save.HasJournal() || !r.actor.Paced() || r.in.resends != nil {
 		return false
 	}
 	due, _ := r.actor.NextTick()

@@ -9,7 +9,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/save/saving"
+	"github.com/limpet-games/limpet/rooms/internal/save"
 	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -104,7 +104,7 @@ func TestCheapRoomSavesWithATick(t *testing.T) {
 			if !slices.ContainsFunc(game.tickTimes(), at.Equal) {
 				t.Errorf("a checkpoint at %s woke the room between ticks", at)
 			}
-			if gap := at.Sub(last); gap > time.Second-saving.Gather || gap < time.Second-saving.Gather-tickLength {
+			if gap := at.Sub(last); gap > time.Second-save.Gather || gap < time.Second-save.Gather-tickLength {
 				t.Errorf("%s between checkpoints", gap)
 			}
 			last = at

@@ -43,8 +43,8 @@ func newRecentWrites(cfg *Config, rewrites *recentwrites.Scheduler, holder func(
 	return w
 }
 
-// addCheckpoint keeps a room's last checkpoint. The store need not have accepted it.
-func (w *recentWrites) addCheckpoint(req snapshot.SaveRequest) {
+// AddCheckpoint keeps a room's last checkpoint. The store need not have accepted it.
+func (w *recentWrites) AddCheckpoint(req snapshot.SaveRequest) {
 	w.kept.Add(time.Now(), req.Claim.Room, recentWrite{SaveRequest: req})
 }
 
@@ -53,8 +53,8 @@ func (w *recentWrites) addTombstone(c snapshot.Claim, marker *snapshot.ReceiptBa
 	w.kept.Add(time.Now(), c.Room, recentWrite{snapshot.SaveRequest{Claim: c}, marker})
 }
 
-// ensure returns nil once the store has this host's recent write of a room, or a later one, or if there is none.
-func (w *recentWrites) ensure(ctx context.Context, room wire.RoomID) error {
+// Ensure returns nil once the store has this host's recent write of a room, or a later one, or if there is none.
+func (w *recentWrites) Ensure(ctx context.Context, room wire.RoomID) error {
 	write, kept := w.kept.Get(room)
 	if !kept {
 		return nil

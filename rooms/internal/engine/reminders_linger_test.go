@@ -5,8 +5,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus/testutil"
-
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/engine/reminder"
 	"github.com/limpet-games/limpet/wire"
@@ -107,7 +105,7 @@ func TestLingeringReminderIsNoJournalLag(t *testing.T) {
 			time.Sleep(10 * time.Second)
 		}
 		c.wantLog("tally/b", "got 1, got 2")
-		if testutil.ToFloat64(c.host.metrics.kinds["tally"].degraded) != 0 {
+		if value(t, c.host.registry, "limpet_journal_degraded_total") != 0 {
 			t.Error("the room gave up its journal")
 		}
 	})

@@ -49,7 +49,7 @@ func startAt(n actor.Needs) (at time.Time, needed bool) {
 
 // remind writes, postpones or deletes the reminder, depending on the room's work and alarms.
 func (r *room) remind(now time.Time) {
-	if !r.durable() || r.claimState().Closes() {
+	if !r.durable() || r.Closes() {
 		return
 	}
 	s, w, needs := &r.reminded, r.host.reminders.writer, r.actor.Needs()
@@ -87,10 +87,18 @@ func (r *room) remindAt(now time.Time) time.Time {
 	return time.Time{}
 }
 
-// awaitsReminder reports whether the room has work or an alarm that must not be stored yet, because its reminder is not.
-func (r *room) awaitsReminder() bool {
+// AwaitsReminder reports whether the room has work or an alarm that must not be stored yet, because its reminder is not.
+func (r *room) AwaitsReminder() bool {
 	at, needed := startAt(r.actor.Needs())
 	return needed && r.durable() && !r.reminded.Covers(at, r.reminded.write.done())
+}
+
+// ReminderAskedAt implements save.Owner.
+func (r *room) ReminderAskedAt() time.Time {
+	if asked, writing := r.reminded.WritingSince(); writing && !r.reminded.write.done() && r.AwaitsReminder() {
+		return r.began.Add(asked)
+	}
+	return time.Time{}
 }
 
 // endReminder stops renewing the reminder of an instance that has ended.
@@ -133,7 +141,7 @@ func (r *room) remindLater() {
 		return
 	}
 	write := r.host.reminders.writer.put(r.unloadedReminder(r.actor.Needs().StoredAlarm))
-	if !r.awaitsReminder() || r.host.Health.unavailableFor(r.id) {
+	if !r.AwaitsReminder() || r.host.Health.unavailableFor(r.id) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.ctx), lastReminderTimeout)

@@ -10,10 +10,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus/testutil"
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/save"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/test/support/memstore"
 	"github.com/limpet-games/limpet/test/support/methods"
@@ -31,7 +32,8 @@ type taskCluster struct {
 // taskHost is a host whose calls of the store a test can intercept.
 type taskHost struct {
 	*node
-	around atomic.Pointer[func(op string, do func()) error]
+	registry *prometheus.Registry
+	around   atomic.Pointer[func(op string, do func()) error]
 }
 
 func (h *taskHost) intercept(f func(op string, do func()) error) { h.around.Store(&f) }
@@ -82,6 +84,8 @@ func (c *taskCluster) start(name directory.NodeID, changes ...func(*Config)) *ta
 		do()
 		return nil
 	}), name, []rooms.Kind{c.kind})
+	h.registry = prometheus.NewRegistry()
+	cfg.Metrics = h.registry
 	for _, change := range changes {
 		change(&cfg)
 	}
@@ -404,7 +408,7 @@ func TestTaskAfterResultDoesNotDegradeRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newTaskCluster(t, rooms.Journal().Degrading())
 		c.kind.Tasks["report"] = func(_ context.Context, t rooms.Task) ([]byte, error) {
-			time.Sleep(2 * degradeAfter)
+			time.Sleep(2 * save.DegradeAfter)
 			return append([]byte("took "), t.Payload...), nil
 		}
 		h := c.start("a#1")
@@ -420,7 +424,7 @@ func TestTaskAfterResultDoesNotDegradeRoom(t *testing.T) {
 			p.input(wire.Input(2*n+2), "while the reminder is in flight")
 			l.wait(t, "the result", func(heard) bool { return slices.Contains(l.messages(7), "took "+text) })
 		}
-		if n := testutil.ToFloat64(h.metrics.kinds["tally"].degraded); n != 0 {
+		if n := value(t, h.registry, "limpet_journal_degraded_total"); n != 0 {
 			t.Errorf("the room gave up its journal %v times", n)
 		}
 	})

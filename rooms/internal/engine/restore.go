@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/maphash"
 	"log/slog"
 	"runtime/debug"
 	"time"
@@ -18,8 +17,8 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
+	"github.com/limpet-games/limpet/rooms/internal/save"
 	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
-	"github.com/limpet-games/limpet/rooms/internal/save/saving"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -193,21 +192,16 @@ func (h *Host) begin(k rooms.Kind, g grant, p prepared, from startState, now tim
 	r.suspended = time.Duration(h.heartbeat.slept.Load())
 	r.activation = newActivation(r, from)
 	r.createdBy = from.made.By
-	r.save = checkpointState{seq: from.seq, Schedule: saving.New(now.Add(h.spread(r.id, k.Durability.Interval())), p.bytes)}
-	if !r.durable() { // its next host must not take it for a stored room
-		r.save.seq = 0
-	}
+	r.save.Init(h.saves, now, save.Instance{
+		Claim: &r.claim, Room: a, Owner: r, Wake: r.box.wake,
+		Seq: from.seq, Bytes: p.bytes, StoredBytes: cmp.Or(len(g.Data), len(from.body)), Journal: from.journal,
+	})
 	if why := a.Diverged(); why != "" {
 		r.metrics.diverged.Inc()
 		h.Supervisor.replays.report(r.id, a.JournalBuild(), why)
 	}
 	if k.Durability.Journaled() {
-		r.journal.tail = h.appender.NewTail(r.claim, from.journal.Last(), r.box.wake)
 		r.status.durable = new(durableListing)
-		r.journal.entries, r.journal.size = len(from.journal.Entries), cmp.Or(len(g.Data), len(from.body))
-		for _, e := range from.journal.Entries {
-			r.journal.size += len(e)
-		}
 	}
 	r.timer.Timer = h.cfg.Alarms.NewFunc(r.ring) // the first step arms it
 	return r, nil
@@ -248,12 +242,4 @@ func seed() uint64 {
 	var b [8]byte
 	rand.Read(b[:])
 	return binary.BigEndian.Uint64(b[:])
-}
-
-// spread returns a room's offset in an interval, so that rooms that start together do not save together.
-func (h *Host) spread(id wire.RoomID, interval time.Duration) time.Duration {
-	if interval <= 0 {
-		return 0
-	}
-	return time.Duration(maphash.String(h.seed, string(id)) % uint64(interval))
 }

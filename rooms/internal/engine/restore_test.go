@@ -10,6 +10,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/save"
 	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/test/support/memstore"
@@ -149,14 +150,16 @@ func value(t *testing.T, reg prometheus.Gatherer, name string) (sum float64) {
 func TestLongCheckpointIsStored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := tallyKind()
-		k.New = func() rooms.Handler { return &tally{state: tallyState{Pad: bytes.Repeat([]byte("pad "), sealAside)}} }
+		k.New = func() rooms.Handler {
+			return &tally{state: tallyState{Pad: bytes.Repeat([]byte("pad "), save.SealAside)}}
+		}
 		h := start(t, newMemStore(), "a#1", k)
 		_, p, _ := joined(t, h, "tally/one")
 		p.moves(1, 3)
 		p.waitAck(t, 3, 3)
 		mem := h.memStore()
 		_, state, err := snapshot.Decode(mem.saved("tally/one").Data, "tally", 0)
-		if err != nil || len(state) < sealAside {
+		if err != nil || len(state) < save.SealAside {
 			t.Fatalf("a checkpoint of %d bytes is stored: %v", len(state), err)
 		}
 		_, body, _ := envelope.OpenState(state)

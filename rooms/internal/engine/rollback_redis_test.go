@@ -45,14 +45,14 @@ func TestLastWritesAreRepeatedOnRedis(t *testing.T) {
 			}
 			cfg := &Config{Node: lease.NodeOf(holder), Store: store}
 			hosts[n] = newRecentWrites(cfg, recentwrites.New(time.Second, zerolog.Nop()), func() snapshot.Holder { return holder })
-			hosts[n].addCheckpoint(snapshot.SaveRequest{Claim: c, Seq: 2, Data: last})
+			hosts[n].AddCheckpoint(snapshot.SaveRequest{Claim: c, Seq: 2, Data: last})
 		}
 		for _, lose := range []bool{false, true, true} {
 			if lose {
 				answer(admin.FlushAll(ctx).Result())
 			}
 			for _, n := range order {
-				if err := hosts[n].ensure(ctx, room); err != nil {
+				if err := hosts[n].Ensure(ctx, room); err != nil {
 					t.Fatal(err)
 				}
 			}

@@ -11,6 +11,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/save"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -27,43 +28,40 @@ type room struct {
 	box       *mailbox
 	metrics   *kindMetrics
 	began     time.Time
-	arrived   bool             // it migrated here
-	measures  bool             // its code reports custom numbers
 	lastUsed  wire.Incarnation // for its mark, in unused_marks.go; 0 if it gets none
 	createdBy directory.NodeID // the node whose matchmaking created it, or ""
 	ctx       context.Context  // done when the instance must end
 	cancel    context.CancelCauseFunc
 	done      chan struct{} // closed when the instance has left the room table
+	arrived   bool          // it migrated here
+	measures  bool          // its code reports custom numbers
 
 	// Owned by the room's loop. The comments name the file that handles each field.
+	usage      usage       // unused.go
 	actor      *actor.Room // the room's logic and state
 	ports      map[*port]struct{}
-	in         intake          // loop.go
-	out        outbox          // outbox.go
-	save       checkpointState // checkpoint.go
-	journal    journalState    // journal.go
-	close      *closeRequest   // closing.go; nil until the room closes
-	reserved   reservedSeats   // seats.go
-	tasks      *taskState      // tasks.go; nil if there can be none
-	reminded   reminderState   // reminders_room.go
-	messages   *messageState   // messages.go; nil until needed
-	stats      roomStats       // stats.go
-	archiving  *archiveWrite   // receipts.go; nil unless one is in flight
-	pacing     *pacing         // pacing.go; nil unless it ticks often
+	in         intake        // loop.go
+	out        outbox        // outbox.go
+	save       save.Saver    // saving.go
+	close      *closeRequest // closing.go; nil until the room closes
+	reserved   reservedSeats // seats.go
+	tasks      *taskState    // tasks.go; nil if there can be none
+	reminded   reminderState // reminders_room.go
+	messages   *messageState // messages.go; nil until needed
+	stats      roomStats     // stats.go
+	archiving  *archiveWrite // receipts.go; nil unless one is in flight
+	pacing     *pacing       // pacing.go; nil unless it ticks often
 	commands   []*roomCommand
 	timer      roomTimer           // sleep.go
 	emptySince time.Time           // zero while there is a member or a seat reservation
 	suspended  time.Duration       // machine suspend time that the actor has been told about
 	movedTo    *directory.Location // nil unless it has migrated away
 	rev        uint64              // revision of the listing for matchmaking
-	usage      usage               // unused.go
-	acksPaused bool                // members were notified that durable acks pause
 
 	// Read by other goroutines.
 	claimed    claimState  // claim_state.go
 	moving     atomic.Bool // a migration has been requested
 	checked    atomic.Bool // a check whether it was superseded is in flight
-	repeatDue  atomic.Bool // checkpoint_repeat.go
 	status     status
 	calls      *callWatch
 	activation *api.Activation // guarded by roomTable.history
@@ -72,14 +70,13 @@ type room struct {
 // intake holds the events that the loop has taken from the mailbox, and the pending resend requests.
 type intake struct {
 	batch    eventBatch
-	handled  int // events of batch
 	internal []event
 	counts   [eventKinds]int32
-	answers  bool // the outbox has output that an event produced
-	answered bool // an input has produced output immediately, since the last call of pace
+	handled  int32 // events of batch
+	answers  bool  // the outbox has output that an event produced
+	answered bool  // an input has produced output immediately, since the last call of pace
 
-	droppedFrom map[droppedSender]struct{} // senders that must resend, at resendAt
-	resendAt    time.Time
+	resends *resends // nil unless inputs were dropped
 }
 
 // post puts one of the host's own events into the room's mailbox.

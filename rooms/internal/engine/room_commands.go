@@ -298,10 +298,10 @@ func (r *room) commandDone(o *roomCommand) (bool, error) {
 	case commandBackend:
 		return r.actor.IsDurable(o.kept) && !r.closesSoon(), nil
 	case commandShow, commandSync, commandLookup, commandExport:
-		if !r.actor.Journaled() || o.entry <= r.releasedEntry() {
+		if !r.actor.Journaled() || o.entry <= r.save.Released() {
 			return true, nil
 		}
-		return r.journal.frozen, errWaitsForStore
+		return r.save.Paused(), errWaitsForStore
 	}
 	return r.actor.IsDurable(o.kept), nil
 }

@@ -16,8 +16,8 @@ import (
 // Seats named in tokens are separate, and belong to package actor.
 type reservedSeats struct {
 	held  map[wire.MemberID]seatReservation
-	own   int       // seats that only their own member can take
-	group int       // seats for group members, who join by name
+	own   int32     // seats that only their own member can take
+	group int32     // seats for group members, who join by name
 	next  time.Time // when the first reservation expires; zero if there is none
 
 	founder wire.MemberID // see peer.SeatFounder; 0 if there is none
@@ -25,11 +25,11 @@ type reservedSeats struct {
 
 type seatReservation struct {
 	until time.Time
-	own   int // 1 until the member has joined
-	group int
+	own   int32 // 1 until the member has joined
+	group int32
 }
 
-func (s *reservedSeats) taken() int { return s.own + s.group }
+func (s *reservedSeats) taken() int { return int(s.own + s.group) }
 
 // expire releases the expired reservations.
 func (s *reservedSeats) expire(now time.Time) {
@@ -58,7 +58,7 @@ func (s *reservedSeats) reserve(now time.Time, id wire.MemberID, group int) {
 		s.held = map[wire.MemberID]seatReservation{}
 	}
 	s.remove(id, s.held[id])
-	h := seatReservation{until: now.Add(directory.ReservedFor), own: 1, group: group}
+	h := seatReservation{until: now.Add(directory.ReservedFor), own: 1, group: int32(group)}
 	s.held[id] = h
 	s.own += h.own
 	s.group += h.group
@@ -83,7 +83,7 @@ func (s *reservedSeats) admit(now time.Time, room *actor.Room, a *peer.Attach) *
 		return nil
 	}
 	l := room.Listing()
-	if l.Members+l.Expected+s.own >= l.Max {
+	if l.Members+l.Expected+int(s.own) >= l.Max {
 		return &wire.Error{Code: wire.CodeRoomFull, RetryMS: uint32(max(s.next.Sub(now), time.Millisecond).Milliseconds()),
 			Text: "the remaining seats are reserved"}
 	}
@@ -159,7 +159,7 @@ func (r *room) reserve(now time.Time, b *reserveRequest) {
 	r.reserved.expire(now)
 	l, f := r.actor.Listing(), &b.want.Filter
 	mine := r.reserved.held[b.want.Member]
-	free := l.Max - l.Members - l.Expected - r.reserved.taken() + mine.own + mine.group
+	free := l.Max - l.Members - l.Expected - r.reserved.taken() + int(mine.own+mine.group)
 	before := r.openRoom(now, l, l.Max-l.Members-free, r.rev)
 	var err error
 	switch {

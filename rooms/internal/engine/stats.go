@@ -62,7 +62,7 @@ func (r *room) publish() {
 	listing = r.withoutUnstoredLocked(listing)
 	r.rev++
 	s.reserved, s.rev = r.reserved.taken()+listing.Expected, r.rev
-	s.listing, s.connected, s.saves, s.changed = listing, connected, r.save.seq, r.save.changed
+	s.listing, s.connected, s.saves, s.changed = listing, connected, r.save.Seq(), r.save.UnsavedSince()
 	s.watching, s.lasting = int32(r.actor.Spectators()), r.actor.Lasting()
 	s.refused, s.bytes = r.save.IsRejected(), r.save.Bytes()
 	tasks := r.actor.WaitingTasks()
@@ -86,11 +86,11 @@ func (r *room) countShown() {
 // withoutUnstoredLocked returns a listing without the labels and seats that are not yet durable. The caller holds
 // status.mu.
 func (r *room) withoutUnstoredLocked(l actor.Listing) actor.Listing {
-	if !r.journaled() {
+	if !r.save.HasJournal() {
 		return l
 	}
 	d := r.status.durable
-	d.update(listedOf(l, r.actor.Connected()), r.actor.Depends(), r.releasedEntry())
+	d.update(listedOf(l, r.actor.Connected()), r.actor.Depends(), r.save.Released())
 	l.Labels, l.Open = d.labels, d.open && l.Open
 	return l
 }
@@ -286,7 +286,7 @@ func (r *room) measure(now time.Time) error {
 
 // measureAt returns when to refresh stale numbers, or zero.
 func (r *room) measureAt() time.Time {
-	if !r.stats.stale || r.awaitsFailover() { // then with the checkpoint
+	if !r.stats.stale || r.save.AwaitsFailover() { // then with the checkpoint
 		return time.Time{}
 	}
 	return r.stats.fresh.Add(measureInterval)

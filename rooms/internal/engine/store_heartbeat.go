@@ -12,6 +12,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/cluster/history"
 	"github.com/limpet-games/limpet/internal/base/sys/fault"
 	"github.com/limpet-games/limpet/internal/base/sys/timer"
+	"github.com/limpet-games/limpet/rooms/internal/save"
 	"github.com/limpet-games/limpet/rooms/internal/save/recentwrites"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/shard"
@@ -37,7 +38,7 @@ type storeHeartbeat struct {
 	health   *StoreHealth
 	claims   *claimer
 	rewrites *recentwrites.Scheduler
-	budget   *saveBudget
+	saves    *save.Service
 	onLoss   func(what string) // called when the store has lost data, or may have
 
 	n, acked uint64
@@ -197,14 +198,6 @@ func (b *storeHeartbeat) machineWoke(asleep time.Duration) {
 	b.table.wakeAll()
 }
 
-// adjustClock corrects the room's clock after a machine suspend.
-func (r *room) adjustClock(now time.Time) {
-	if slept := time.Duration(r.host.heartbeat.slept.Load()); slept != r.suspended {
-		r.actor.Slept(now, slept-r.suspended, r.host.clock.At(now))
-		r.suspended = slept
-	}
-}
-
 // send sends a heartbeat, and sets the clock from the response.
 func (b *storeHeartbeat) send(ctx context.Context, n uint64) (snapshot.Beat, error) {
 	sent := time.Now()
@@ -236,18 +229,4 @@ func (h *Host) storeLost(what string) {
 		}
 		h.cfg.recordEvent(history.StoreLost, "", "saves all rooms again: "+text)
 	}
-}
-
-// saveAgainSpread is the period over which the saves are spread after a data loss.
-const saveAgainSpread = 300 * time.Millisecond
-
-// saveAgain saves the room although nothing has changed. A room of a kind without durability only renews its claim.
-func (r *room) saveAgain(now time.Time) {
-	if r.durable() {
-		r.actor.Touch()
-		r.save.dropBase()
-		r.save.SetDue(now.Add(r.host.spread(r.id, saveAgainSpread)))
-		return
-	}
-	r.verifyClaim()
 }

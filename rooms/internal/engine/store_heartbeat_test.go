@@ -202,7 +202,7 @@ func TestLastWriteIsRepeatedUntilItIsIn(t *testing.T) {
 			return nil
 		})
 		req := snapshot.SaveRequest{Claim: snapshot.Claim{Room: "tally/one", Incarnation: 5, Epoch: 9, Nonce: 7}, Seq: 3, Data: []byte("state")}
-		h.claims.recentWrites.addCheckpoint(req)
+		h.claims.recentWrites.AddCheckpoint(req)
 		time.Sleep(2 * time.Second)
 		if r := mem.saved("tally/one"); string(r.Data) != "state" || calls != 2 {
 			t.Errorf("after %d calls: %+v", calls, r)

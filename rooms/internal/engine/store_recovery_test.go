@@ -28,7 +28,7 @@ func TestOnlyShortRollbacksCountAsRecoveries(t *testing.T) {
 				mem := newMemStore()
 				h := start(t, mem, "a#1", tallyKind())
 				evict := func() {
-					h.claims.recentWrites.addCheckpoint(snapshot.SaveRequest{Data: make([]byte, recentwrites.MaxBytes)})
+					h.claims.recentWrites.AddCheckpoint(snapshot.SaveRequest{Data: make([]byte, recentwrites.MaxBytes)})
 				}
 				evict() // too long ago to matter
 				time.Sleep(2 * recentwrites.Window)

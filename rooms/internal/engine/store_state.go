@@ -12,7 +12,6 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/internal/base/cluster/history"
-	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/shard"
@@ -163,33 +162,6 @@ func (s *StoreHealth) stableFor(least time.Duration) bool {
 func (s *StoreHealth) unchangedFor(least time.Duration) bool {
 	at := s.shaken.Load()
 	return at == nil || time.Since(*at) >= least
-}
-
-// storeDown reports whether an outage keeps the room from being saved.
-func (r *room) storeDown() bool {
-	health := r.host.Health
-	if !health.down.Load() {
-		return false
-	}
-	return health.downFor(r.id) || (r.awaitsReminder() && health.shards.Load().HasReminder(r.id))
-}
-
-// updateStoreState notifies the actor when durable acks pause or resume. Kinds without durability have none.
-func (r *room) updateStoreState(now time.Time) {
-	paused := r.storeDown() || r.save.IsRejected()
-	if r.kind.Durability != rooms.None() && paused != r.acksPaused {
-		r.acksPaused = paused
-		if len(r.out.items) == 0 || !r.host.lease.Valid() {
-			r.actor.StoreRunning(now, !paused)
-			return
-		}
-		// This notice does not depend on the journal, and must not wait for the store.
-		held := r.out
-		r.out = outbox{}
-		r.actor.StoreRunning(now, !paused)
-		r.flush()
-		r.out = held
-	}
 }
 
 // CheckMoves returns an error if no room can migrate because of a store outage.

@@ -53,11 +53,11 @@ func (r *room) noteAttach(a *peer.Attach) {
 
 // deletesNow reports whether the room is to be deleted without waiting until it is idle.
 func (r *room) deletesNow() bool {
-	if r.usage != refused || !r.holdsClaim() {
+	if r.usage != refused || !r.HoldsClaim() {
 		return false
 	}
 	owesResponse := len(r.commands) > 0 || r.actor.Needs().Undecided
-	return !owesResponse && !r.journal.frozen
+	return !owesResponse && !r.save.Paused()
 }
 
 // deleteUnused closes an unused room in the store. The rejection is sent afterwards, so that its client finds the name

@@ -1,10 +1,4 @@
-package engine
-
-import (
-	"cmp"
-
-	"github.com/limpet-games/limpet/snapshot"
-)
+package save
 
 // Compressing a small state costs more than encoding and storing it, and gains little if it consists of positions or
 // IDs. So the periodic checkpoints of such a room, which the next one replaces, are stored uncompressed. A
@@ -20,9 +14,9 @@ type compression struct {
 	skipped bool  // the room's latest checkpoint is uncompressed
 }
 
-// skip reports whether to store a state of the given size uncompressed. limit is Config.CheckpointBytes.
+// skip reports whether to store a state of the given size uncompressed. limit is the store's limit on a checkpoint.
 func (c *compression) skip(size, limit int) bool {
-	c.skipped = c.skips > 0 && size <= 2*int(c.kib)<<10 && size <= cmp.Or(limit, snapshot.DefaultMaxBytes)/2
+	c.skipped = c.skips > 0 && size <= 2*int(c.kib)<<10 && size <= limit/2
 	if c.skipped {
 		c.skips--
 	}
@@ -42,9 +36,9 @@ func (c *compression) tried(size, stored int, often bool) {
 func (c *compression) worthRepeating() bool { return c.skipped && c.kib > 2 }
 
 // sealSmall seals a checkpoint in the room's loop.
-func (r *room) sealSmall(sub *submission) error {
-	c, size := &r.save.compression, len(*sub.rest.state)
-	sub.rest.plain = c.skip(size, r.host.cfg.CheckpointBytes)
+func (s *Saver) sealSmall(sub *submission) error {
+	c, size := &s.compression, len(*sub.rest.state)
+	sub.rest.plain = c.skip(size, s.limit())
 	err := sub.seal()
 	if err == nil && !c.skipped {
 		c.tried(size, len(sub.data), !sub.later)

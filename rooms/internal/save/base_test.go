@@ -1,4 +1,4 @@
-package saving
+package save
 
 import (
 	"slices"
@@ -6,10 +6,10 @@ import (
 )
 
 func TestRoomThatChangesMuchRarelyTriesADelta(t *testing.T) {
-	var b Base
+	var b base
 	var tries []int
 	for n := range 100 {
-		if b.TryDeltas(DeltasFrom) {
+		if b.TryDeltas(deltasFrom) {
 			tries = append(tries, n)
 			b.Wasted()
 		}
@@ -19,13 +19,13 @@ func TestRoomThatChangesMuchRarelyTriesADelta(t *testing.T) {
 	}
 	b.skips = 0
 	b.Saved()
-	if b.Wasted(); !b.TryDeltas(DeltasFrom) {
+	if b.Wasted(); !b.TryDeltas(deltasFrom) {
 		t.Error("a single large change pauses deltas")
 	}
 }
 
 func TestBaseTakesNoOtherStateVersion(t *testing.T) {
-	var b Base
+	var b base
 	if b.Stored(0, 1000, 1); !b.Takes(0, 1, 0, 1<<20) || b.Takes(0, 2, 0, 1<<20) {
 		t.Error("want changes of the checkpoint's version only")
 	}

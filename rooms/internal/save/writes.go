@@ -1,4 +1,4 @@
-package saving
+package save
 
 import "time"
 
@@ -9,18 +9,18 @@ const (
 	minRest, maxRest = time.Millisecond, 100 * time.Millisecond
 )
 
-// Writes spaces the journal writes of a room whose results are expensive, so that several events share one. Times are
+// writes spaces the journal writes of a room whose results are expensive, so that several events share one. Times are
 // relative to any fixed point.
-type Writes struct {
+type writes struct {
 	took time.Duration // to make the last result
 	next time.Duration
 }
 
 // Next returns when the next write may begin.
-func (w *Writes) Next() time.Duration { return w.next }
+func (w *writes) Next() time.Duration { return w.next }
 
 // Made notes how long a result took. It judges by the faster of the last two, because a stall can prolong either.
-func (w *Writes) Made(began, ended time.Duration) {
+func (w *writes) Made(began, ended time.Duration) {
 	rest := restFactor * min(w.took, ended-began)
 	w.took = ended - began
 	if rest >= minRest {

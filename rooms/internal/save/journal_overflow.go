@@ -1,9 +1,10 @@
-package engine
+package save
 
 import (
 	"fmt"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/sys/timer"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 )
 
@@ -20,17 +21,17 @@ type overflow struct {
 
 // saved records that a checkpoint has replaced the entries up to number n, and others still wait.
 func (o *overflow) saved(n uint64) {
-	if o.since = time.Now(); n >= o.entry {
+	o.since = time.Now()
+	if n >= o.entry {
 		o.cause = actor.Cause{}
 	}
 }
 
-// holdEntries keeps further entries from the store until it has taken a checkpoint.
-func (r *room) holdEntries(cause actor.Cause, entry uint64) {
-	j := &r.journal
+// hold keeps further entries from the store until it has taken a checkpoint.
+func (j *journal) hold(cause actor.Cause, entry uint64) {
 	if j.overflow == nil {
 		j.overflow, j.needsCheckpoint = &overflow{since: time.Now()}, true
-		j.wakeAt = earliest(j.wakeAt, j.overflow.since.Add(freezeAfter))
+		j.wakeAt = timer.Earliest(j.wakeAt, j.overflow.since.Add(PauseAfter))
 		j.tail.Pause()
 	}
 	if j.overflow.cause.IsZero() {
@@ -40,13 +41,13 @@ func (r *room) holdEntries(cause actor.Cause, entry uint64) {
 
 // stopConfirming handles a rejected checkpoint of a journaled room. Unless an action is the cause, the room then stands still
 // as in a store outage.
-func (r *room) stopConfirming(why error) {
-	if !r.journaled() || !r.actor.Journaled() {
+func (s *Saver) stopConfirming(why error) {
+	if !s.Journaling() {
 		return
 	}
-	if o := r.journal.overflow; o != nil && !o.cause.IsZero() {
-		r.actor.Fail(o.cause, fmt.Errorf("the room cannot be saved after this action: %w", why))
+	if o := s.journal.overflow; o != nil && !o.cause.IsZero() {
+		s.room.Fail(o.cause, fmt.Errorf("the room cannot be saved after this action: %w", why))
 		return
 	}
-	r.holdEntries(actor.Cause{}, 0)
+	s.journal.hold(actor.Cause{}, 0)
 }
