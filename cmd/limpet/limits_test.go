@@ -272,7 +272,7 @@ func metricNames(t *testing.T) map[string]bool {
 	}
 	admin.Serve(admin.Node{Cluster: &daemon.Cluster{Mesh: gwMesh, Members: members}, Ops: ops, Metrics: r, Parts: new(daemon.Parts)})
 	names := map[string]bool{}
-	ofEngine, err := exec.Command("go", "run", root+"/rooms/internal/engine/testdata/metrics").Output() // no import may reach it
+	ofEngine, err := exec.Command("go", "run", root+"/rooms/internal/manage/testdata/metrics").Output() // no import may reach it
 	if err != nil {
 		t.Fatal(err)
 	}

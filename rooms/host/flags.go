@@ -20,17 +20,18 @@ import (
 
 // settings are the settings of a room host's process.
 type settings struct {
-	cluster daemon.ClusterFlags
-	ops     opshttp.Flags
-	alerts  alert.Flags
-	memory  daemon.MemoryFlags
-	log     daemon.LogFlags
-	store   storeFlags
-	backups backupFlags
-	host    engine.Config
-	pacer   *overload.Pacer // of background work; nil if the use of the CPUs is unknown
-	isolate isolateFlags
-	flags   *flags.Set
+	cluster   daemon.ClusterFlags
+	ops       opshttp.Flags
+	alerts    alert.Flags
+	memory    daemon.MemoryFlags
+	log       daemon.LogFlags
+	store     storeFlags
+	backups   backupFlags
+	host      engine.Config
+	keepRooms time.Duration
+	pacer     *overload.Pacer // of background work; nil if the use of the CPUs is unknown
+	isolate   isolateFlags
+	flags     *flags.Set
 
 	opsListener func() (net.Listener, error) // replaces --ops if not nil
 	routes      []routes.Route               // of Handle
@@ -62,7 +63,7 @@ func newFlags(program string, s *settings) *flags.Set {
 		"maximum checkpoint bytes queued for the store; further saves are delayed")
 	f.Duration(&s.host.LeaseTTL, "lease", 2*time.Second, time.Second, time.Minute,
 		"how long an unresponsive host keeps its rooms before failover")
-	f.Duration(&s.host.KeepRooms, "keep-rooms", 0, 0, 10*365*24*time.Hour,
+	f.Duration(&s.keepRooms, "keep-rooms", 0, 0, 10*365*24*time.Hour,
 		"retention of empty saved rooms, unless their kind sets KeepFor; 0 keeps them forever")
 	f.Duration(&s.drainTimeout, "drain-deadline", 20*time.Second, 0, time.Hour,
 		"time to migrate rooms or wait out a store outage at shutdown; remaining rooms are saved, or left in "+

@@ -10,12 +10,15 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/health"
 	"github.com/limpet-games/limpet/internal/program/site/routes"
 	"github.com/limpet-games/limpet/rooms/internal/engine"
+	"github.com/limpet-games/limpet/rooms/internal/engine/drain"
+	"github.com/limpet-games/limpet/rooms/internal/manage"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/redisstore"
 )
 
 // checkHealth reports the problems that a room host's metrics do not show, and the operations that it rejects.
-func checkHealth(l *health.Findings, h *engine.Host) {
+func checkHealth(l *health.Findings, m *manage.Host, maxRooms int) {
+	h := m.Engine
 	if errors.Is(h.Health.Err(), redisstore.ErrVolatile) { // the host has refused a new store, so it has no rooms
 		l.Found(health.StoreVolatile, "no store is begun on it")
 		l.Status = statusOf(h, l)
@@ -34,19 +37,19 @@ func checkHealth(l *health.Findings, h *engine.Host) {
 	if kinds := h.Supervisor.QuarantinedKinds(); len(kinds) > 0 {
 		l.Found(health.KindQuarantined, "kinds: "+strings.Join(kinds, ", "))
 	}
-	if rooms, latest := h.Copies.RecentLosses(); rooms > 0 {
+	if rooms, latest := m.Copies.RecentLosses(); rooms > 0 {
 		l.Counted(health.DataLost, rooms, 0, latest)
-	} else if loss := h.Copies.RecordedLoss(); loss != "" {
+	} else if loss := m.Copies.RecordedLoss(); loss != "" {
 		l.Found(health.OriginalsKept, loss)
 	}
-	if rooms, example := h.Supervisor.Troubles.Count(false); rooms > 0 {
+	if rooms, example := m.Troubles.Count(false); rooms > 0 {
 		l.Counted(health.CallsFailed, rooms, 0, example)
 	}
-	if rooms, example := h.Supervisor.Troubles.Count(true); rooms > 0 {
+	if rooms, example := m.Troubles.Count(true); rooms > 0 {
 		l.Counted(health.TimersSpin, rooms, 0, example)
 	}
-	if rooms, most := h.Seats(); rooms >= most {
-		l.Found(health.HostsFull, fmt.Sprintf("%d of at most %d rooms", rooms, most))
+	if rooms := h.Rooms(); rooms >= maxRooms {
+		l.Found(health.HostsFull, fmt.Sprintf("%d of at most %d rooms", rooms, maxRooms))
 	}
 	if f, known := h.Health.Fill(); known && f.Limit > 0 && f.Used*100 >= f.Limit*storeFillWarning {
 		l.Found(health.StoreFilling, fmt.Sprintf("%s uses %d%% of %d MiB", f.Part, f.Used*100/f.Limit, f.Limit>>20))
@@ -99,18 +102,18 @@ func rootOf(err error) string {
 
 // statusOf returns the host's status: restarting, starting, draining, drained or ok.
 func statusOf(h *engine.Host, l *health.Findings) string {
-	phase, drain := h.Handover.Phase(), h.Drainer.Status()
+	phase, last := h.Handover.Phase(), h.Drainer.Status()
 	switch {
 	case phase != "serving":
 		return phase
 	case !h.Drainer.Draining():
 		return api.StatusOK
-	case drain.State == api.DrainFailed:
-		l.Counted(health.DrainFails, drain.Left, drain.Total, drain.Error)
+	case last.State == drain.Failed:
+		l.Counted(health.DrainFails, last.Left, last.Total, last.Error)
 		return api.StatusOK
 	}
 	l.Found(health.DrainLasts, "")
-	if drain.State == api.DrainDone {
+	if last.State == drain.Done {
 		return api.StatusDrained
 	}
 	return api.StatusDraining

@@ -83,7 +83,8 @@ func (l *losses) read(ctx context.Context) ([]string, error) {
 // bucketTimeout leaves an operator's command the time to answer without the bucket.
 const bucketTimeout = 3 * time.Second
 
-func (l *losses) describe(ctx context.Context) (d api.Loss, err error) {
+// Loss implements api.Host.
+func (l *losses) Loss(ctx context.Context) (d api.Loss, err error) {
 	if d.Waiting, err = l.read(ctx); err != nil || len(d.Waiting) == 0 || l.newest == nil {
 		return d, err
 	}
@@ -98,7 +99,8 @@ func (l *losses) describe(ctx context.Context) (d api.Loss, err error) {
 	return d, nil
 }
 
-func (l *losses) accept(ctx context.Context) (a api.LossAccepted, err error) {
+// AcceptLoss implements api.Host.
+func (l *losses) AcceptLoss(ctx context.Context) (a api.LossAccepted, err error) {
 	waiting, err := l.read(ctx)
 	if err != nil || len(waiting) == 0 {
 		return a, err

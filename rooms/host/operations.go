@@ -15,15 +15,24 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/health"
 	"github.com/limpet-games/limpet/internal/ops/signin"
 	"github.com/limpet-games/limpet/rooms/internal/engine"
+	"github.com/limpet-games/limpet/rooms/internal/manage"
 	"github.com/limpet-games/limpet/rooms/internal/manage/rekey"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
 
+// commands executes the admin API's commands on this host.
+type commands struct {
+	*manage.Host
+	*restarter
+	*losses
+}
+
 // serveOperations registers this host's readiness checks and admin API. It returns the way to players' accounts.
-func (s *settings) serveOperations(p *daemon.Wiring, h *engine.Host, store snapshot.Store, cluster *daemon.Cluster,
+func (s *settings) serveOperations(p *daemon.Wiring, m *manage.Host, store snapshot.Store, cluster *daemon.Cluster,
 	service *directory.Service, resolver *directory.Resolver, monitor *pressure.Monitor,
 	isolated *isolation, restart *restarter) signin.Cluster {
+	h := m.Engine
 	local := s.store.local // nil with Redis
 	rules := access.New(access.Config{Cluster: cluster, Store: h.Tables(), Metrics: p.Metrics})
 	h.UseRules(rules.Admit)
@@ -47,9 +56,9 @@ func (s *settings) serveOperations(p *daemon.Wiring, h *engine.Host, store snaps
 		})
 	}
 	accounts := admin.Serve(admin.Node{
-		Cluster: cluster, Ops: p.Ops, Metrics: p.Metrics, Parts: &p.Parts, Host: isolated.admin(commands{restart}), Rooms: resolver,
-		Members: h.Players, Data: h.Data, Tables: h.Tables(),
-		Access: rules, Pressure: monitor, Costs: h.Costs, Calls: h.Calls, Builds: p.Builds,
+		Cluster: cluster, Ops: p.Ops, Metrics: p.Metrics, Parts: &p.Parts, Host: isolated.admin(commands{m, restart, restart.losses}), Rooms: resolver,
+		Members: m.Players, Data: m, Tables: h.Tables(),
+		Access: rules, Pressure: monitor, Costs: m.Costs, Calls: h.Calls, Builds: p.Builds,
 		Alerts: admin.Alerts{URLs: s.alerts, Transport: p.Transport(), Dir: s.cluster.HistoryDir},
 		Check: func(l *health.Findings) {
 			if l.LocalStore = local != nil; l.LocalStore {
@@ -63,7 +72,7 @@ func (s *settings) serveOperations(p *daemon.Wiring, h *engine.Host, store snaps
 			if waiting := restart.losses.waiting(); len(waiting) > 0 {
 				l.Found(health.StoreAwaitsRestore, strings.Join(waiting, "; "))
 			}
-			checkHealth(l, h)
+			checkHealth(l, m, s.host.MaxRooms)
 			s.store.inspection.check(l)
 			restart.checkBuild(l)
 			checkRoutes(l, h, s.failures)
@@ -76,9 +85,9 @@ func (s *settings) serveOperations(p *daemon.Wiring, h *engine.Host, store snaps
 			r.Broken = brokenReports(h, cluster.ID.Name())
 			r.Backups = s.backupStatus()
 		},
-		ReportRooms: h.Reports,
+		ReportRooms: m.Reports,
 		Locate: func(ctx context.Context, room wire.RoomID) api.Whereabouts {
-			w := h.Whereabouts(ctx, room)
+			w := m.Whereabouts(ctx, room)
 			if at, ok := service.Entry(room); ok {
 				w.Entry = &api.Location{Node: at.Node, Epoch: at.Epoch}
 			}
@@ -86,7 +95,7 @@ func (s *settings) serveOperations(p *daemon.Wiring, h *engine.Host, store snaps
 		},
 	})
 	p.Ops.HandleJSON("GET /v1/rooms", func(*http.Request) (any, error) {
-		return map[string]any{"rooms": append([]api.RoomInfo{}, h.List()...)}, nil
+		return map[string]any{"rooms": m.List()}, nil
 	})
 	return accounts
 }

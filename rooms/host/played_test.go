@@ -99,8 +99,11 @@ func play(t *testing.T, store snapshot.Store, node directory.NodeID, kind rooms.
 	who := wait.Receive(t, "the member is in the room", attached)
 	for n := 1; n <= moves; n++ {
 		wait.Until(t, "the room has ticked, if it does", func() bool {
-			d, err := h.Commands.Detail(t.Context(), room)
-			return kind.TickRate == 0 || err == nil && d.Ticks > 0
+			var s engine.Status
+			if r, found := h.Find(room); found {
+				r.Read(time.Now(), &s)
+			}
+			return kind.TickRate == 0 || s.Ticks > 0
 		})
 		if err := l.Send(peer.KindInput, peer.AppendInput(nil, who, wire.Input(n), fmt.Append(nil, "move ", n)), nil); err != nil {
 			t.Fatal(err)

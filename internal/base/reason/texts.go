@@ -27,6 +27,9 @@ const (
 	TextHostsFull          = "the hosts are full"
 )
 
+// TextNoPlace is the prefix of the error for a drain whose rooms do not fit on other hosts.
+const TextNoPlace = "the rooms don't fit elsewhere"
+
 // These are log messages that limpet dev shows, hides or explains.
 const (
 	LogRoomDoesNotLoad     = "room does not load"

@@ -29,7 +29,7 @@ var ListAside = route(opshttp.RoleRead, "GET /v1/aside",
 var (
 	hostSetAside    = hostCall("set_aside", api.Host.SetAside)
 	hostPutBack     = hostCall("put_back", api.Host.PutBack)
-	hostCloseStored = hostCall("close_stored", done(api.Host.CloseStored))
+	hostCloseStored = hostCall("close_stored", done(api.Host.CloseStoredWithoutCopy))
 	hostArchived    = dataCall("archived", api.Data.Archived)
 	hostForget      = hostCall("forget", api.Host.Forget)
 	hostAsides      = hostCall("asides", func(h api.Host, ctx context.Context, _ api.RoomOrder) ([]snapshot.Kept, error) {

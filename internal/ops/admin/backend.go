@@ -25,7 +25,7 @@ var (
 	hostMadeBy          = hostCall(backendCallPrefix+"made_by", api.Host.MadeBy)
 	hostTicketIssued    = hostCall(backendCallPrefix+"ticket_issued", done(api.Host.TicketIssued))
 	hostLastIncarnation = hostCall(backendCallPrefix+"last_incarnation", api.Host.LastIncarnation)
-	hostListRooms       = hostCall(backendCallPrefix+"list", api.Host.Rooms)
+	hostListRooms       = hostCall(backendCallPrefix+"list", api.Host.LiveRooms)
 )
 
 var errGone = errors.New("the room's host is gone")

@@ -53,7 +53,7 @@ func (h *fakeHost) Room(_ context.Context, o api.RoomOrder) (d api.RoomDetail, e
 	return d, nil
 }
 
-func (h *fakeHost) Rooms(_ context.Context, o api.ListOrder) (api.RoomList, error) {
+func (h *fakeHost) LiveRooms(_ context.Context, o api.ListOrder) (api.RoomList, error) {
 	var all []api.RoomInfo
 	for i := range 3 {
 		all = append(all, api.RoomInfo{Room: wire.RoomID(fmt.Sprintf("chat/%d.%s", i, h.name)), Epoch: 1,

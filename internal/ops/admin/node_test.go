@@ -160,12 +160,12 @@ func (h *fakeHost) DrainStatus(context.Context) (api.DrainStatus, error) {
 	return api.DrainStatus{Host: h.name, State: api.DrainNone}, nil
 }
 
-func (h *fakeHost) Close(_ context.Context, o api.RoomOrder) error {
+func (h *fakeHost) CloseWithoutCopy(_ context.Context, o api.RoomOrder) error {
 	h.note("close", o.Room)
 	return nil
 }
 
-func (h *fakeHost) CloseStored(_ context.Context, o api.RoomOrder) error {
+func (h *fakeHost) CloseStoredWithoutCopy(_ context.Context, o api.RoomOrder) error {
 	h.note("close_stored", o.Room)
 	if o.Room != "chat/broken" {
 		return wire.Refuse(wire.CodeNoRoom, "the store has no such room")
@@ -204,11 +204,11 @@ type noUserRooms struct {
 }
 
 func (d noUserRooms) Close(ctx context.Context, o api.RoomOrder) (api.RoomOrder, error) {
-	return o, d.host.Close(ctx, o)
+	return o, d.host.CloseWithoutCopy(ctx, o)
 }
 
 func (d noUserRooms) CloseStored(ctx context.Context, o api.RoomOrder) (api.RoomOrder, error) {
-	return o, d.host.CloseStored(ctx, o)
+	return o, d.host.CloseStoredWithoutCopy(ctx, o)
 }
 
 func (noUserRooms) Archived(context.Context, api.RoomName) (api.Returning, error) {

@@ -81,6 +81,3 @@ type Blocker struct {
 	Tries int         `json:"tries"`
 	Error string      `json:"error"`
 }
-
-// NoPlace is the prefix of the error for a drain whose rooms do not fit on other hosts.
-const NoPlace = "the rooms don't fit elsewhere"

@@ -24,7 +24,8 @@ type Host interface {
 	Room(context.Context, RoomOrder) (RoomDetail, error)
 	// ShownState returns a room's shared state as all members see it or, if Member is set, as that member does.
 	ShownState(context.Context, RoomOrder) (ShownState, error)
-	Close(context.Context, RoomOrder) error
+	// CloseWithoutCopy is like Data.Close, but cannot be undone. So is CloseStoredWithoutCopy.
+	CloseWithoutCopy(context.Context, RoomOrder) error
 	// Stop has a room without members unloaded, even if it is a lasting one.
 	Stop(context.Context, RoomOrder) error
 	Kick(context.Context, RoomOrder) error
@@ -53,12 +54,12 @@ type Host interface {
 	MadeBy(context.Context, MadeByOrder) (bool, error)
 	// TicketIssued closes a live room that the backend has made to those without a ticket.
 	TicketIssued(context.Context, RoomOrder) error
-	// Rooms returns a page of the live rooms, by name. Journaled rooms are listed in their durable state.
-	Rooms(context.Context, ListOrder) (RoomList, error)
+	// LiveRooms returns a page of the live rooms, by name. Journaled rooms are listed in their durable state.
+	LiveRooms(context.Context, ListOrder) (RoomList, error)
 
 	// Commands for rooms that are not live anywhere. Any host can execute them.
 
-	CloseStored(context.Context, RoomOrder) error
+	CloseStoredWithoutCopy(context.Context, RoomOrder) error
 	SetAside(context.Context, RoomOrder) (Aside, error)
 	PutBack(context.Context, RoomOrder) (Aside, error)
 	Asides(context.Context) ([]snapshot.Kept, error)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/internal/ops/api"
 )
 
@@ -106,7 +107,7 @@ func (j *verdict) checkCapacity() {
 		})
 		if n.Role == directory.RoleHost && n.report.RoomCount > 0 && !elsewhere {
 			j.Forbids = append(j.Forbids, api.Forbidden{Action: "drain", Node: n.ID.Name(),
-				Why: api.NoPlace + ": no other host accepts any of their kinds"})
+				Why: reason.TextNoPlace + ": no other host accepts any of their kinds"})
 		}
 	}
 }

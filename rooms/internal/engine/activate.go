@@ -409,7 +409,7 @@ func (h *Host) addLive(r *room) bool {
 	h.table.live[r.id] = r
 	h.table.names.watch(r)
 	h.table.unsaved.Add(1)
-	h.table.history.add(r.activation)
+	h.cfg.hooks.AfterStart(Instance{r}, Started{At: r.began, Origin: r.origin, Age: r.restoredAge})
 	h.table.running.Add(1) // until the instance ends
 	if r.box.wake(); r.mayRest() {
 		r.box.rest(r)

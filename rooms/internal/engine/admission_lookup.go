@@ -13,6 +13,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/admit"
 	"github.com/limpet-games/limpet/rooms/internal/engine/builds"
+	"github.com/limpet-games/limpet/rooms/internal/engine/inflight"
 	"github.com/limpet-games/limpet/rooms/internal/kind/compat"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/wire"
@@ -32,12 +33,12 @@ type roomLookups struct {
 	cfg    *Config
 	table  *roomTable
 	absent func(context.Context, wire.RoomID) bool // the directory alone may be out of date
-	slots  *slots
+	slots  *inflight.Limit
 	builds *builds.Mediator
 }
 
 func (h *Host) newRoomLookups(absent func(context.Context, wire.RoomID) bool) *roomLookups {
-	ls := &roomLookups{&h.cfg, h.table, absent, newSlots(maxRoomLookups, "too many concurrent lookups"), h.builds}
+	ls := &roomLookups{&h.cfg, h.table, absent, inflight.New(maxRoomLookups, "too many concurrent lookups"), h.builds}
 	if m := h.cfg.Mesh; m != nil {
 		m.Only(directory.RoleHost.String(), callLookup)
 		m.OnCall(callLookup, ls.handleCall)
@@ -48,7 +49,7 @@ func (h *Host) newRoomLookups(absent func(context.Context, wire.RoomID) bool) *r
 // lookUp implements admit.LookupFunc. It retries until it has an outcome or ctx is done.
 func (ls *roomLookups) lookUp(ctx context.Context, l admit.Lookup) ([]byte, error) {
 	if ls.cfg.Locate == nil {
-		return nil, errors.New("host has no directory")
+		return nil, ErrNoDirectory
 	}
 	_, _ = rand.Read(l.ID[:]) // never fails
 	l.Author = ls.builds.ID()
@@ -134,7 +135,7 @@ type lookupCommand struct {
 
 // deliver passes a lookup to a live room.
 func (ls *roomLookups) deliver(ctx context.Context, l admit.Lookup) (admit.LookupReply, error) {
-	free, err := ls.slots.acquire()
+	free, err := ls.slots.Acquire()
 	if err != nil {
 		return admit.LookupReply{}, err
 	}
@@ -149,25 +150,25 @@ func (ls *roomLookups) deliver(ctx context.Context, l admit.Lookup) (admit.Looku
 		}
 	}
 	c := &lookupCommand{Lookup: l}
-	if _, err := r.give(ctx, &roomCommand{do: commandLookup, lookup: c}); err != nil {
+	if err := r.give(ctx, &roomCommand{work: c}); err != nil {
 		return admit.LookupReply{}, err // the room may still write to c
 	}
 	c.reply.Author = ls.builds.ID()
 	return c.reply, nil
 }
 
-// runLookup is called by the room's loop. It returns the journal entry for which the reply must wait.
-func (r *room) runLookup(now time.Time, c *lookupCommand) (entry uint64, err error) {
+// run is called by the room's loop.
+func (c *lookupCommand) run(now time.Time, r *room) (_ Await, err error) {
 	if r.save.Paused() {
-		return 0, errWaitsForStore
+		return Await{}, ErrWaitsForStore
 	}
 	if r.readNeedsWrite() {
 		c.reply, err = r.actor.RecordLookup(now, c.Lookup)
-		return r.actor.Depends(), err
+		return Journaled(r.actor.Depends()), err
 	}
-	entry = r.actor.Depends()
+	entry := r.actor.Depends()
 	c.reply, err = r.actor.HandleLookup(now, c.Lookup)
-	return entry, err
+	return Journaled(entry), err
 }
 
 // readNeedsWrite reports whether a read must wait for an entry of its own, and not only for those before it. That entry

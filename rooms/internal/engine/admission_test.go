@@ -148,8 +148,8 @@ func TestAdmitFailsOnlyItsOwnPlayer(t *testing.T) {
 func TestRoomThatAdmitRejectsIsNotKept(t *testing.T) {
 	forBouncers(t, nil, func(t *testing.T, b *bouncer) {
 		b.apply(1, "refuse")
-		if b.want(1, "refused: no"); len(b.host.List()) > 0 {
-			t.Errorf("rooms %+v are left", b.host.List())
+		if b.want(1, "refused: no"); len(b.host.admin().List()) > 0 {
+			t.Errorf("rooms %+v are left", b.host.admin().List())
 		}
 	})
 }
@@ -180,7 +180,7 @@ func TestInterruptedJoinCancelsAdmit(t *testing.T) {
 		"join repeated": {func(b *bouncer) { b.apply(1, "quick") }, "busy: the join was interrupted; attached", 1},
 		"host stops":    {func(b *bouncer) { b.host.stop() }, "", 0},
 		"room closes": {func(b *bouncer) {
-			if err := b.host.Commands.CloseRoom(b.t.Context(), bouncerDoor, "over"); err != nil {
+			if err := b.host.admin().CloseWithoutCopy(b.t.Context(), because(bouncerDoor, "over")); err != nil {
 				b.t.Error(err)
 			}
 		}, "closing", 0},
@@ -308,8 +308,8 @@ func TestLookupWaitsForTheStoreAfterTicksOrWithoutALease(t *testing.T) {
 				time.Sleep(10 * time.Second)
 			}
 			l := admit.Lookup{From: bouncerDoor, To: bouncerDoor, Data: []byte("hello")}
-			_, err := b.host.table.find(bouncerDoor).give(t.Context(), &roomCommand{do: commandLookup, lookup: &lookupCommand{Lookup: l}})
-			if waits := errors.Is(err, errWaitsForStore); waits != b.host.kinds["bouncer"].Durability.Journaled() {
+			err := b.host.table.find(bouncerDoor).give(t.Context(), &roomCommand{work: &lookupCommand{Lookup: l}})
+			if waits := errors.Is(err, ErrWaitsForStore); waits != b.host.kinds["bouncer"].Durability.Journaled() {
 				t.Errorf("with ticks %t: got %v", ticks, err)
 			}
 		})

@@ -50,7 +50,7 @@ func TestRoomThatClosesBeforeItsHandoverIsNoLoss(t *testing.T) {
 		joined(t, h.node, "tally/one")
 		r := h.table.find("tally/one")
 		p := &handoverRun{left: map[wire.RoomID]*leftRoom{r.id: {durable: true, behind: true}}, every: 1}
-		if _, err := h.Commands.command(t.Context(), r.id, &roomCommand{do: commandClose}); err != nil {
+		if err := h.admin().CloseWithoutCopy(t.Context(), about(r.id)); err != nil {
 			t.Fatal(err)
 		}
 		<-r.done

@@ -131,12 +131,12 @@ func TestOperatorsSeeTheNextAlarm(t *testing.T) {
 		c.kind.KeepFor = time.Minute
 		h, due := c.start("a#1"), time.Now().Add(time.Hour)
 		c.visit(h, "alarm 1h")
-		saved, err := h.Stored.Get(t.Context(), "tally/one")
+		saved, err := h.admin().SavedRoom(t.Context(), about("tally/one"))
 		if err != nil || saved.Alarm.Sub(due).Abs() > time.Second || !strings.Contains(saved.Kept, "for its alarm") {
 			t.Errorf("the stored room has the alarm %v, and is %q: %v", saved.Alarm, saved.Kept, err)
 		}
 		joined(t, h.node, "tally/one")
-		if live, err := h.Commands.Detail(t.Context(), "tally/one"); err != nil || !live.Alarm.Equal(saved.Alarm) {
+		if live, err := h.admin().Room(t.Context(), about("tally/one")); err != nil || !live.Alarm.Equal(saved.Alarm) {
 			t.Errorf("the live room has the alarm %v: %v", live.Alarm, err)
 		}
 	})

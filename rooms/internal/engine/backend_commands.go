@@ -6,22 +6,41 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/engine/inflight"
+	"github.com/limpet-games/limpet/rooms/internal/save/commit"
 	"github.com/limpet-games/limpet/wire"
 )
 
 // maxBackendCommands is the maximum number of backend commands in flight on a host.
 const maxBackendCommands = 256
 
+// Commands delivers the commands of a game's backend to live rooms. Its methods are safe for concurrent use.
+type Commands struct {
+	table    *roomTable
+	archives *receiptArchives
+	inFlight *inflight.Limit
+}
+
+// backendCommand is a backend's command in flight through a room's loop.
+type backendCommand struct {
+	tell    actor.Command
+	archive *receiptArchive // loaded, if tell has a key
+
+	// Set before the response.
+	told        actor.Answer
+	foundClosed bool // the room rejected tell because it has closed for good
+}
+
 // Send delivers a backend's command to a live room, and returns the response once its effects are durable. After
 // CodeTimeout the command may have taken effect; after CodeBusy or CodeUnavailable it has not.
 func (cs *Commands) Send(ctx context.Context, id wire.RoomID, c actor.Command) ([]byte, error) {
-	free, err := cs.backendSlots.acquire()
+	free, err := cs.inFlight.Acquire()
 	if err != nil {
 		return nil, err
 	}
 	defer free()
 	r := cs.table.find(id)
-	o := &roomCommand{do: commandBackend, tell: c}
+	o := &backendCommand{tell: c}
 	if r != nil && c.Keyed {
 		o.archive = cs.archives.acquire(id)
 		defer cs.archives.release(o.archive)
@@ -29,7 +48,7 @@ func (cs *Commands) Send(ctx context.Context, id wire.RoomID, c actor.Command) (
 			return nil, errNoReceipts(err)
 		}
 	}
-	if _, err := r.give(ctx, o); err != nil {
+	if err := r.give(ctx, &roomCommand{work: o, once: true}); err != nil {
 		return nil, err
 	}
 	if o.foundClosed {
@@ -52,16 +71,18 @@ func (r *room) loadArchive(ctx context.Context, a *receiptArchive) error {
 
 // TicketIssued closes a live room that awaits tickets to everybody else, and returns once that is durable.
 func (cs *Commands) TicketIssued(ctx context.Context, id wire.RoomID) error {
-	free, err := cs.backendSlots.acquire()
+	free, err := cs.inFlight.Acquire()
 	if err != nil {
 		return err
 	}
 	defer free()
-	_, err = cs.table.find(id).give(ctx, &roomCommand{do: commandTicket})
-	return err
+	return Instance{cs.table.find(id)}.Do(ctx, Command{Run: func(now time.Time, l Loop) (Await, error) {
+		return Durable(l.Actor().TicketIssued(now)), nil
+	}})
 }
 
-// MadeBy reports whether the given request created a live room, as long as its receipt is retained.
+// MadeBy reports whether the given request created a live room, as long as its receipt is retained. Its callers
+// must limit how many calls they have in flight.
 func (cs *Commands) MadeBy(ctx context.Context, id wire.RoomID, request wire.Instance) (bool, error) {
 	receipt, err := cs.receiptOf(ctx, id, request)
 	return receipt != nil, err
@@ -78,44 +99,46 @@ func (cs *Commands) MadeWith(ctx context.Context, id wire.RoomID, request wire.I
 
 // receiptOf returns the receipt of a request to a live room, or nil.
 func (cs *Commands) receiptOf(ctx context.Context, id wire.RoomID, request wire.Instance) (*actor.Receipt, error) {
-	o := &roomCommand{do: commandMade, tell: actor.Command{ID: request}}
-	if _, err := cs.command(ctx, id, o); err != nil {
-		return nil, err // the room may still write to o
+	var held *actor.Receipt
+	err := Instance{cs.table.find(id)}.Do(ctx, Command{Run: func(_ time.Time, l Loop) (Await, error) {
+		held = l.Actor().Receipt(request)
+		return Await{}, nil
+	}})
+	if err != nil {
+		return nil, err // the room may still write to held
 	}
-	if o.made != nil {
-		return o.made, nil
+	if held != nil {
+		return held, nil
 	}
 	archive := cs.archives.acquire(id)
 	defer cs.archives.release(archive)
 	return archive.find(request)
 }
 
-// runBackendCommand passes a backend's command to the handler. The response waits until it is durable.
-func (r *room) runBackendCommand(now time.Time, o *roomCommand) {
+// run passes the command to the handler. The response waits until it is durable.
+func (o *backendCommand) run(now time.Time, r *room) (Await, error) {
+	r.usage = used
 	var archived *actor.Receipt
 	var err error
 	if o.archive != nil {
 		archived, err = o.archive.find(o.tell.ID)
 	}
 	if err != nil {
-		o.answer <- commandAnswer{err: errNoReceipts(err)}
-		return
+		return Await{}, errNoReceipts(err)
 	}
 	if archived != nil {
 		o.told = archived.Repeat(o.tell.Data)
-		r.commands = append(r.commands, o)
-		return
+		return Await{until: untilAnswered}, nil
 	}
-	if e := r.refuseCommand(o); e != nil {
-		o.answer <- commandAnswer{err: e}
-		return
+	if e := o.refusal(r); e != nil {
+		return Await{}, e
 	}
 	tell := o.tell
 	tell.MayRead = !r.readNeedsWrite()
-	o.told, o.kept = r.actor.Command(now, tell)
+	var kept commit.Promise
+	o.told, kept = r.actor.Command(now, tell)
 	if r.actor.Failure() != nil {
-		o.answer <- commandAnswer{}
-		return
+		return Await{}, nil
 	}
 	_, _, ended := r.actor.Ended()
 	refusedAsClosed := ended && o.told.Err != nil && o.told.Err.Code == wire.CodeNoRoom
@@ -123,16 +146,16 @@ func (r *room) runBackendCommand(now time.Time, o *roomCommand) {
 	if refusedAsClosed && r.lingers() && r.isOnlyInstance() {
 		o.foundClosed = true
 	}
-	r.commands = append(r.commands, o)
+	return Await{until: untilAnswered, kept: kept}, nil
 }
 
-// refuseCommand returns an error if the room cannot accept a command now. A repeated command is always accepted.
-func (r *room) refuseCommand(o *roomCommand) *wire.Error {
+// refusal returns an error if the room cannot accept the command now. A repeated command is always accepted.
+func (o *backendCommand) refusal(r *room) *wire.Error {
 	switch {
 	case r.actor.HasReceipt(o.tell.ID):
 		return nil
 	case r.save.Paused():
-		return errWaitsForStore
+		return ErrWaitsForStore
 	case o.archive == nil:
 		return nil
 	case r.actor.ReceiptsFull():
@@ -141,5 +164,3 @@ func (r *room) refuseCommand(o *roomCommand) *wire.Error {
 	}
 	return r.host.archives.refusal(o.archive)
 }
-
-var errWaitsForStore = &wire.Error{Code: wire.CodeBusy, RetryMS: 500, Text: "room is waiting for the store"}

@@ -150,8 +150,11 @@ func (s *Supervisor) markBroken(c snapshot.Claim, text string, cause error, wait
 
 // notLoaded returns the error for the callers of a room that failed to load or start.
 func (s *Supervisor) notLoaded(f *pendingActivation, g grant, cause error) error {
+	if held, is := cause.(heldBackError); is {
+		return held.error
+	}
 	_, passed := cause.(*directory.HeldElsewhere)
-	if passed || cause == error(errNotPassedOn) || cause == error(errNotKept) || cause == error(errReaderIsFull) { // not the room's fault
+	if passed || cause == error(errNotPassedOn) || cause == error(errReaderIsFull) { // not the room's fault
 		return cause
 	}
 	if refused := (*wire.Error)(nil); errors.As(cause, &refused) && g.isMade() {

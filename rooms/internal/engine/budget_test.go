@@ -96,9 +96,9 @@ func timeUntil(done func() bool) (took time.Duration) {
 
 func (c *messageCluster) savesIn(f func()) uint64 {
 	r := c.host.table.find("tally/a")
-	before := r.info(time.Now()).Saves
+	before := statusOf(r).Saves
 	f()
-	return r.info(time.Now()).Saves - before
+	return statusOf(r).Saves - before
 }
 
 func TestBudgetSpacesCheckpointsForMessages(t *testing.T) {

@@ -87,10 +87,7 @@ func (s *saver) load() snapshot.LoadResult {
 // wantStored checks that the store has the given number of moves.
 func (s *saver) wantStored(moves int) {
 	s.Helper()
-	look, _, err := retentionHost{}.Inspect(s.load())
-	if err != nil {
-		s.Fatal(err)
-	}
+	look := inspect(s.T, s.load())
 	if got := look.State().(map[string]any)["Got"].([]any); len(got) != moves {
 		s.Errorf("the store has %d moves, want %d", len(got), moves)
 	}
@@ -319,11 +316,11 @@ func TestJournalIsCutByItsSize(t *testing.T) {
 
 func TestQuietJournaledRoomSavesOnlyWhenItsCheckpointExpires(t *testing.T) {
 	inSaver(t, journaled(tallyKind()), nil, func(s *saver) {
-		info := func() api.RoomInfo { return s.table.find(one).info(time.Now()) }
+		info := func() Status { return statusOf(s.table.find(one)) }
 		before := info().Saves
 		s.play(20, 3*time.Second)
 		if i := info(); i.Saves != before || i.Unsaved != 0 {
-			s.Errorf("%d saves for 20 moves, and unsaved for %.0f s", i.Saves-before, i.Unsaved)
+			s.Errorf("%d saves for 20 moves, and unsaved for %v", i.Saves-before, i.Unsaved)
 		}
 		s.wantStored(s.made)
 		time.Sleep(3 * save.MaxBaseAge)
@@ -411,4 +408,17 @@ func TestFullCanvasSurvivesACrashAndAMigration(t *testing.T) {
 			t.Error("the canvas differs")
 		}
 	})
+}
+
+func inspect(t *testing.T, l snapshot.LoadResult) actor.CheckpointSummary {
+	t.Helper()
+	c, err := envelope.Open(l.Claim.Room.Kind(), l.Data, l.Journal)
+	if err != nil {
+		t.Fatal(err)
+	}
+	look, err := actor.InspectCheckpoint(c.Body, c.Journal.Entries...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return look
 }

@@ -100,7 +100,7 @@ type grant struct {
 	made    directory.Made  // labels and settings, if the claim creates the room
 	request creator.Request // for a room that is created
 
-	imported *stateImport // if the claim is for an import
+	edit     *pendingEdit // if the claim is for one
 	progress *progress    // of the room's start; may be nil
 }
 

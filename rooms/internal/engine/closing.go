@@ -44,7 +44,7 @@ func (r *room) closeRoom(now time.Time, code wire.Code, text string) error {
 // writeTombstone closes the room in the store in the background, after storing its remaining tasks. The result arrives
 // as an event.
 func (r *room) writeTombstone(c snapshot.Claim) {
-	stored, keep := r.storeLeftTasks(), r.copyOfClosed(c)
+	stored, keep := r.storeLeftTasks(), r.host.cfg.hooks.BeforeClose(Loop{Instance{r}}, c, r.close.end.text)
 	r.request(evClosed, func(ctx context.Context) (grant, error) {
 		keep(ctx)
 		if err := stored.wait(ctx); err != nil {

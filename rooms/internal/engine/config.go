@@ -46,8 +46,6 @@ type Config struct {
 	// LeaseTTL is the duration of the host's lease in the store, which is renewed four times per TTL. A host that hangs for
 	// longer can lose its rooms, and an undetected crash delays failover this long. The default is 2 s.
 	LeaseTTL time.Duration
-	// KeepRooms is how long empty saved rooms are kept, for kinds without KeepFor. 0 keeps them forever.
-	KeepRooms time.Duration
 	// WithholdTask, if set, returns the error with which a task fails instead of running, or nil. It must not block.
 	WithholdTask func(rooms.Task) *rooms.TaskError
 	// Patient disables the watchdog for room code, so that a debugger can pause it.
@@ -56,10 +54,6 @@ type Config struct {
 	Disposable bool
 	// NewestBackup reads the newest backup of the store from its bucket. It is nil if the host knows of no bucket.
 	NewestBackup func(context.Context) (storeloss.Backup, error)
-	// Seal wraps another store with the keys of Store, for reading backups. It may be nil if Store is not sealed.
-	Seal func(snapshot.Store) (snapshot.Store, error)
-	// Rest returns how long a scan of the store pauses after some work.
-	Rest func(now time.Time, worked time.Duration) time.Duration
 	// CheckpointBytes is the store's limit on the size of a checkpoint; default snapshot.DefaultMaxBytes.
 	CheckpointBytes int
 	// Writer limits the checkpoint queue. New overrides its Store, OnState, Log and Metrics.
@@ -111,6 +105,8 @@ type Config struct {
 	History    *history.Log          // may be nil
 	Log        zerolog.Logger
 	Metrics    prometheus.Registerer // nil registers no metrics
+
+	hooks Hooks // see Host.UseHooks
 
 	// Set only by tests.
 	build       string // overrides the program's build

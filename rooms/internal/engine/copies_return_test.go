@@ -28,11 +28,11 @@ func TestHandoverKeepsACopy(t *testing.T) {
 		if rep, _ := n.Handover.Adoption(); rep.Shared != 1 || n.Supervisor.Failures().Lost != 1 {
 			t.Errorf("adoption is %+v, with failures %+v", rep, n.Supervisor.Failures())
 		}
-		listed, err := n.Copies.List(t.Context(), w.p.room)
+		listed, err := n.admin().Copies.List(t.Context(), w.p.room)
 		if err != nil || len(listed) != 1 || listed[0].Cause != api.CauseLoss {
 			t.Fatalf("the copies are %+v, %v", listed, err)
 		}
-		kept, err := n.Copies.Load(t.Context(), w.p.room, listed[0].Key)
+		kept, err := n.admin().Copies.Load(t.Context(), w.p.room, listed[0].Key)
 		stored, loadErr := snapshot.LoadOne(t.Context(), n.cfg.Store, w.p.room)
 		if err := errors.Join(err, loadErr); err != nil || bytes.Equal(kept.Data, stored.Data) {
 			t.Fatalf("the copy is only the store's checkpoint, or: %v", err)
@@ -72,7 +72,7 @@ func TestClosedRoomHasACopyUnlessItWasShortLived(t *testing.T) {
 			p.input(1, "b")
 			p.input(2, "close")
 			time.Sleep(10 * time.Second)
-			back, err := h.Stored.BringBack(t.Context(), api.BringBackOrder{Room: "tally/one"})
+			back, err := h.admin().BringBack(t.Context(), api.BringBackOrder{Room: "tally/one"})
 			if err != nil || (back.Room != "") != tc.kept {
 				t.Fatalf("%+v: it returns as %+v, %v", tc, back, err)
 			}
@@ -104,7 +104,7 @@ func TestReturningRoomGetsTheOutcomesThatItMissed(t *testing.T) {
 		c.tell("tally/a", "close")
 		c.unreachable.Store(false)
 		c.settle()
-		if back, err := c.host.Stored.BringBack(t.Context(), api.BringBackOrder{Room: "tally/a"}); err != nil || back.Room == "" {
+		if back, err := c.host.admin().BringBack(t.Context(), api.BringBackOrder{Room: "tally/a"}); err != nil || back.Room == "" {
 			t.Fatalf("it returns as %+v, %v", back, err)
 		}
 		c.settle()

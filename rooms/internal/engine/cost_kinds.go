@@ -1,14 +1,10 @@
 package engine
 
 import (
-	"cmp"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-
-	"github.com/limpet-games/limpet/internal/ops/health"
-	"github.com/limpet-games/limpet/snapshot"
 )
 
 // kindCost holds the cost counters of a kind. They are integers because a Prometheus counter needs a compare-and-swap
@@ -65,25 +61,5 @@ func (c costCollector) Collect(ch chan<- prometheus.Metric) {
 		ch <- prometheus.MustNewConstMetric(descCode, prometheus.CounterValue, time.Duration(k.cost.code.Load()).Seconds(), name)
 		ch <- prometheus.MustNewConstMetric(descSent, prometheus.CounterValue, float64(k.cost.sent.Load()), name)
 		ch <- prometheus.MustNewConstMetric(descStateSize, prometheus.GaugeValue, float64(sizes[name]), name)
-	}
-}
-
-// Costs yields the recent cost of each live room. The value is reused between calls. It does not wait for any room's
-// loop.
-func (h *Host) Costs(yield func(*health.Room) bool) {
-	now := time.Now()
-	var seen health.Room
-	limit := float64(cmp.Or(h.cfg.CheckpointBytes, snapshot.DefaultMaxBytes))
-	for _, r := range h.table.all() {
-		seen = health.Room{Room: string(r.id), Kind: r.kind.Name, TickRate: r.kind.TickRate}
-		r.status.mu.Lock()
-		seen.Cost, seen.OwnLagMS = r.costLocked(now)
-		seen.Members, seen.Players = r.status.listing.Members, int(r.status.connected+r.status.watching)
-		seen.BufferBytes = r.calls.cost.buffers
-		r.status.mu.Unlock()
-		seen.Fill = max(float64(r.save.StoredBytes())/limit, float64(seen.StateBytes)/snapshot.MaxState)
-		if !yield(&seen) {
-			return
-		}
 	}
 }

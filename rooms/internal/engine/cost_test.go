@@ -92,7 +92,7 @@ func startWatched(t *testing.T, d rooms.Durability) *watched {
 	}
 	cluster := alone{&directory.View{}}
 	w.Watcher = health.NewWatcher(health.Config{
-		Self: "a#1", Role: directory.RoleHost, Members: cluster, Clock: cluster, Metrics: w.metrics, Rooms: w.Costs, Calls: w.Calls, History: w.events,
+		Self: "a#1", Role: directory.RoleHost, Members: cluster, Clock: cluster, Metrics: w.metrics, Rooms: w.admin().Costs, Calls: w.Calls, History: w.events,
 		NotReady: func() map[string]string { return nil }, Known: func() []api.Problem { return nil },
 		Check: func(l *health.Findings) { l.Wrong(health.StoreSilent, w.Health.Err()) },
 	})
@@ -127,7 +127,7 @@ func TestHotRoomCanBeFound(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		p, err := w.Scan(t.Context(), q)
+		p, err := w.admin().Query(t.Context(), q)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -144,7 +144,7 @@ func TestHotRoomCanBeFound(t *testing.T) {
 		for i, want := range []float64{30, 30, 15, 5000, 2200} {
 			near(q.Labels()[i+1], rows[0][i+1].Number, want)
 		}
-		if k := health.ByKind(w.Costs)[0]; k.Costliest != "reef/r1" || k.Rooms != 3 || k.Cost.CPU < 29 {
+		if k := health.ByKind(w.admin().Costs)[0]; k.Costliest != "reef/r1" || k.Rooms != 3 || k.Cost.CPU < 29 {
 			t.Errorf("got %+v", k)
 		}
 
@@ -267,7 +267,7 @@ func TestStateSizeSurvivesAMigration(t *testing.T) {
 			t.Fatal(err)
 		}
 		synctest.Wait()
-		if c := w.oneCopy(t, w.a, w.b).cost(time.Now()); c.StateBytes == 0 {
+		if c := statusOf(w.oneCopy(t, w.a, w.b)); c.StateBytes == 0 {
 			t.Errorf("cost on the new host: %+v", c)
 		}
 	})
@@ -339,7 +339,7 @@ func TestWaitingIsNotARoomsOwnLag(t *testing.T) {
 			r.observeLateness(time.Now(), 400*time.Millisecond)
 			r.account(time.Now())
 		}
-		for seen := range h.Costs {
+		for seen := range h.admin().Costs {
 			if seen.LagMS < 390 || seen.LagMS > 440 || seen.OwnLagMS != 0 || seen.CPU != 0 {
 				t.Errorf("got %+v", seen)
 			}

@@ -11,7 +11,6 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
 	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
-	"github.com/limpet-games/limpet/rooms/internal/manage/stored"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -163,5 +162,12 @@ func (cl *claimer) claimByHistory(ctx context.Context, f *pendingActivation, tic
 
 // loadLatest loads the room or tombstone with the given name. The claim is zero if there is neither.
 func (cl *claimer) loadLatest(ctx context.Context, id wire.RoomID) (snapshot.LoadResult, error) {
-	return stored.Latest(cl.loads.Do(ctx, id))
+	l, err := cl.loads.Do(ctx, id)
+	if err == nil && !errors.Is(l.Err, snapshot.ErrNoRoom) {
+		err = l.Err
+	}
+	if err != nil {
+		return snapshot.LoadResult{}, err
+	}
+	return l, nil
 }

@@ -63,7 +63,7 @@ func createForBackend(t *testing.T, h *Host, id wire.RoomID) {
 
 func isStored(t *testing.T, h *node) bool {
 	t.Helper()
-	last, err := h.Stored.LastIncarnation(t.Context(), doorRoom)
+	last, err := h.admin().LastIncarnation(t.Context(), about(doorRoom))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -287,7 +287,7 @@ func TestTicketOutlastsRefusalsButNotItsMatch(t *testing.T) {
 				t.Fatal(err)
 			}
 			knock(t, h, 1, "friend")
-			if err := h.Commands.CloseRoom(t.Context(), doorRoom, "over"); err != nil {
+			if err := h.admin().CloseWithoutCopy(t.Context(), because(doorRoom, "over")); err != nil {
 				t.Fatal(err)
 			}
 			synctest.Wait()
@@ -313,7 +313,7 @@ func TestMarkDoesNotApplyToALaterClaim(t *testing.T) {
 		time.Sleep(time.Minute) // it is unloaded
 		activate(t, h.Host, doorRoom, wire.ModeJoin, 0)
 		knock(t, h, 1, "friend")
-		if err := h.Commands.CloseRoom(t.Context(), doorRoom, "over"); err != nil {
+		if err := h.admin().CloseWithoutCopy(t.Context(), because(doorRoom, "over")); err != nil {
 			t.Fatal(err)
 		}
 		synctest.Wait()
@@ -346,7 +346,7 @@ func TestTicketCreatesItsRoomOnce(t *testing.T) {
 		if again, err := h.Create(t.Context(), doorRoom, 0, ticket); err != nil || again != at {
 			t.Fatalf("while it runs: %+v, %v", again, err)
 		}
-		if err := h.Commands.CloseRoom(t.Context(), doorRoom, "over"); err != nil {
+		if err := h.admin().CloseWithoutCopy(t.Context(), because(doorRoom, "over")); err != nil {
 			t.Fatal(err)
 		}
 		synctest.Wait()

@@ -44,7 +44,7 @@ func TestLargeStateIsRefusedBeforeItIsConverted(t *testing.T) {
 		export := func(o api.ExportOrder) func() error {
 			return func() error {
 				o.Room = room
-				_, err := h.Data.Export(t.Context(), o)
+				_, err := h.admin().Export(t.Context(), o)
 				return err
 			}
 		}
@@ -53,7 +53,7 @@ func TestLargeStateIsRefusedBeforeItIsConverted(t *testing.T) {
 			want string
 		}{
 			"saved": {func() error {
-				d, err := h.Data.Get(t.Context(), room)
+				d, err := h.admin().SavedRoom(t.Context(), about(room))
 				return errors.Join(err, errors.New(d.Error))
 			}, reason.TextTooLargeToShow},
 			"console":       {export(api.ExportOrder{From: api.FromStore, WithOrder: true}), reason.TextTooLargeToShow},
@@ -61,7 +61,7 @@ func TestLargeStateIsRefusedBeforeItIsConverted(t *testing.T) {
 			"stored export": {export(api.ExportOrder{From: api.FromStore}), "one field at a time"},
 			"small field":   {export(api.ExportOrder{Field: "Strokes"}), ""},
 			"edit": {func() error {
-				_, err := h.Data.Import(t.Context(), api.ImportOrder{Room: room, Field: "Strokes", State: []byte("1"), DryRun: true})
+				_, err := h.admin().Import(t.Context(), api.ImportOrder{Room: room, Field: "Strokes", State: []byte("1"), DryRun: true})
 				return err
 			}, "too large to search or edit"},
 		} {

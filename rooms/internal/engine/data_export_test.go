@@ -20,7 +20,7 @@ func TestExportWithoutStateHasItsReason(t *testing.T) {
 		c.kind.New = func() rooms.Handler { return rooms.Base{} }
 		h := c.start("a#1")
 		activate(t, h.Host, "tally/one", wire.ModeCreate, 0)
-		if _, err := h.Data.Export(t.Context(), api.ExportOrder{Room: "tally/one"}); reason.Of(err) != reason.NoState {
+		if _, err := h.admin().Export(t.Context(), api.ExportOrder{Room: "tally/one"}); reason.Of(err) != reason.NoState {
 			t.Errorf("got %v with the reason %q, want %q", err, reason.Of(err), reason.NoState)
 		}
 	})
@@ -33,7 +33,7 @@ func TestExportHasTheRuntime(t *testing.T) {
 		s.play(3, time.Minute)
 		for _, o := range []api.ExportOrder{{}, {From: api.FromStore}} {
 			o.Room = string(one)
-			e, err := s.Data.Export(s.Context(), o)
+			e, err := s.admin().Export(s.Context(), o)
 			var got actor.Runtime
 			if err == nil {
 				err = json.Unmarshal(e.Runtime, &got)
@@ -83,7 +83,7 @@ func TestExportHangsOnlyWithoutProgress(t *testing.T) {
 					return &slowRows{rows: slices.Repeat([]slowToExport{{c.each}}, c.rows)}
 				}})
 				activate(t, h.Host, "rows/one", wire.ModeCreate, 0)
-				if _, err := h.Data.Export(t.Context(), api.ExportOrder{Room: "rows/one"}); (err != nil) != c.hangs {
+				if _, err := h.admin().Export(t.Context(), api.ExportOrder{Room: "rows/one"}); (err != nil) != c.hangs {
 					t.Errorf("got the error %v, want one: %v", err, c.hangs)
 				}
 				time.Sleep(3 * stuckAfter) // until a hung call has returned

@@ -59,7 +59,7 @@ func TestProfilesAreFoundByIDAndName(t *testing.T) {
 			}
 		}
 		page := func(o api.ProfilesOrder) api.ProfilesPage {
-			p, err := h.Data.Profiles(t.Context(), o)
+			p, err := h.admin().Profiles(t.Context(), o)
 			if err != nil || p.Unreadable > 0 || len(p.Profiles) > api.MaxProfiles {
 				t.Fatalf("%+v: %+v, %v", o, p, err)
 			}
@@ -116,11 +116,11 @@ func TestProfilesAreFoundByIDAndName(t *testing.T) {
 		time.Sleep(time.Minute)
 		finds("οδυσσευς", "")
 		finds("nobody", "odysseus: Nobody")
-		if _, err := h.Data.CloseStored(t.Context(), api.RoomOrder{Room: "profile/odysseus"}); err != nil {
+		if _, err := h.admin().CloseStored(t.Context(), api.RoomOrder{Room: "profile/odysseus"}); err != nil {
 			t.Fatal(err)
 		}
 		finds("nobody", "")
-		if _, err := h.Data.Profiles(t.Context(), api.ProfilesOrder{Text: strings.Repeat("x", 300)}); err == nil {
+		if _, err := h.admin().Profiles(t.Context(), api.ProfilesOrder{Text: strings.Repeat("x", 300)}); err == nil {
 			t.Error("a text that no name can contain is accepted")
 		}
 	})

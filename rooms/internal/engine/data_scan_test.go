@@ -37,7 +37,7 @@ func TestScanRestsBetweenRooms(t *testing.T) {
 		began, found := time.Now(), 0
 		for o := (api.ScanOrder{Kind: "slow"}); found == 0 || o.After != ""; {
 			asked := time.Now()
-			page, err := h.Data.Scan(t.Context(), o)
+			page, err := h.admin().Scan(t.Context(), o)
 			if took := time.Since(asked); err != nil || len(page.Rooms) == 0 || took > scanTime+3*perRoom {
 				t.Fatalf("a page of %d rooms took %v: %v", len(page.Rooms), took, err)
 			}

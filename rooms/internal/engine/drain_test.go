@@ -10,7 +10,6 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/base/cluster/history"
-	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/engine/drain"
 	"github.com/limpet-games/limpet/test/support/localnet"
@@ -44,16 +43,16 @@ func newDrainingWith(t *testing.T, k rooms.Kind, n int, change func(*Config)) *d
 }
 
 // wait waits until the drain is over.
-func (w *draining) wait(t *testing.T) api.DrainStatus {
+func (w *draining) wait(t *testing.T) drain.Status {
 	t.Helper()
-	until(t, "the drain is over", func() bool { return w.a.Drainer.Status().State != api.DrainRunning })
+	until(t, "the drain is over", func() bool { return w.a.Drainer.Status().State != drain.Running })
 	return w.a.Drainer.Status()
 }
 
 func TestDrainMovesAllRooms(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newDraining(t, tallyKind(), 20)
-		if s := w.a.Drainer.Status(); s.State != api.DrainNone || s.Left != 20 {
+		if s := w.a.Drainer.Status(); s.State != drain.None || s.Left != 20 {
 			t.Errorf("before: %+v", s)
 		}
 		p, err := w.a.Drainer.Start(t.Context(), drain.Options{})
@@ -62,7 +61,7 @@ func TestDrainMovesAllRooms(t *testing.T) {
 		}
 		wantCode(t, w.a.Host, "tally/new", wire.ModeCreate, wire.CodeUnavailable)
 		s := w.wait(t)
-		if s.State != api.DrainDone || s.Moved != 20 || s.Left != 0 || s.Total != 20 || len(s.Blockers) != 0 || s.Pause.Max <= 0 {
+		if s.State != drain.Done || s.Moved != 20 || s.Left != 0 || s.Total != 20 || len(s.Blockers) != 0 || s.Pause.Max <= 0 {
 			t.Errorf("after: %+v", s)
 		}
 		if n := w.b.Load().Rooms; n != 20 {
@@ -109,14 +108,14 @@ func TestDrainCancelledHalfWay(t *testing.T) {
 			t.Error("two drains at once")
 		}
 		until(t, "some have moved", func() bool { return w.a.Drainer.Status().Moved >= 3 })
-		if s := w.a.Drainer.Status(); s.State != api.DrainRunning || s.ETA <= 0 || s.Rate <= 0 {
+		if s := w.a.Drainer.Status(); s.State != drain.Running || s.ETA <= 0 || s.Rate <= 0 {
 			t.Errorf("half-way: %+v", s)
 		}
 		if err := w.a.Drainer.Cancel(); err != nil {
 			t.Fatal(err)
 		}
 		b := w.b.Load().Rooms
-		if s := w.a.Drainer.Status(); s.State != api.DrainCancelled || b == 0 || b >= 30 || s.Moved != b {
+		if s := w.a.Drainer.Status(); s.State != drain.Cancelled || b == 0 || b >= 30 || s.Moved != b {
 			t.Errorf("%d moved: %+v", b, s)
 		}
 		until(t, "the last that moved is out", func() bool { return w.a.Load().Rooms == 30-b })
@@ -157,7 +156,7 @@ func TestDrainWaitsForRounds(t *testing.T) {
 			return len(s.Blockers) == 1 && s.Blockers[0].Room == "tally/0" && strings.Contains(s.Blockers[0].Error, "postponed")
 		})
 		over.Store(true)
-		if s := w.wait(t); s.State != api.DrainDone {
+		if s := w.wait(t); s.State != drain.Done {
 			t.Errorf("%+v", s)
 		}
 	})
@@ -170,7 +169,7 @@ func TestDrainWaitsForRoundsUpToALimit(t *testing.T) {
 		if _, err := w.a.Drainer.Start(t.Context(), drain.Options{Patience: 300 * time.Millisecond}); err != nil {
 			t.Fatal(err)
 		}
-		if s := w.wait(t); s.State != api.DrainDone || s.Failures == 0 {
+		if s := w.wait(t); s.State != drain.Done || s.Failures == 0 {
 			t.Errorf("%+v", s)
 		}
 	})
@@ -180,14 +179,14 @@ func TestDrainHasADeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newDraining(t, tallyKind(), 2)
 		startDrain(t, w.b.Host) // since the plan was made
-		var s api.DrainStatus
+		var s drain.Status
 		for d := 400 * time.Millisecond; len(s.Blockers) < 2 && d < 8*time.Second; d *= 4 { // until both rooms had a turn
 			if err := w.a.Drainer.StartUnplanned(drain.Options{Deadline: d}); err != nil {
 				t.Fatal(err)
 			}
 			s = w.wait(t)
 		}
-		if s.State != api.DrainFailed || s.Left != 2 || s.Error == "" || len(s.Blockers) != 2 || !strings.Contains(s.Blockers[0].Error, "host is draining") {
+		if s.State != drain.Failed || s.Left != 2 || s.Error == "" || len(s.Blockers) != 2 || !strings.Contains(s.Blockers[0].Error, "host is draining") {
 			t.Errorf("%+v", s)
 		}
 		if !w.a.Drainer.Draining() {
@@ -205,7 +204,7 @@ func TestLonelyDrainGivesUp(t *testing.T) {
 		if err := w.a.Drainer.StartUnplanned(drain.Options{Deadline: time.Minute, Lonely: 200 * time.Millisecond}); err != nil {
 			t.Fatal(err)
 		}
-		if s := w.wait(t); s.State != api.DrainFailed || s.Left != 2 || time.Since(began) > 10*time.Second {
+		if s := w.wait(t); s.State != drain.Failed || s.Left != 2 || time.Since(began) > 10*time.Second {
 			t.Errorf("after %s: %+v", time.Since(began), s)
 		}
 	})

@@ -1,11 +1,6 @@
 package engine
 
-import (
-	"context"
-	"time"
-
-	"github.com/limpet-games/limpet/wire"
-)
+import "time"
 
 // This file unloads empty rooms; see empty.go in package actor.
 
@@ -67,20 +62,4 @@ func (r *room) emptyAt() time.Time {
 		return r.idleAt()
 	}
 	return earliest(r.restAt(), r.idleAt())
-}
-
-// StopRoom has a room without members unloaded, and ends its run if it is a lasting one. It returns once that is durable.
-func (cs *Commands) StopRoom(ctx context.Context, id wire.RoomID) error {
-	_, err := cs.command(ctx, id, &roomCommand{do: commandStop})
-	return err
-}
-
-// stopForOperator executes commandStop.
-func (r *room) stopForOperator(now time.Time, o *roomCommand) *wire.Error {
-	kept, e := r.actor.AdminStop(now)
-	if e == nil {
-		o.kept, r.emptySince = kept, now.Add(-r.actor.EmptyAfter(r.usage != used))
-		r.log().Info().Msg("operator stopped the room")
-	}
-	return e
 }

@@ -140,7 +140,7 @@ func (r *room) closeInputs(why error) {
 	r.save.CloseJournal()
 	r.refuseWaiting()
 	r.metrics.ended(why)
-	r.host.table.history.end(r.activation, why)
+	r.host.cfg.hooks.AfterEnd(Instance{r}, endReason(why))
 }
 
 // refuseWaiting rejects the queued attaches that the room will not handle.
@@ -274,7 +274,7 @@ func (r *room) stopAndSave() error {
 
 // continueUnder passes the room, in memory, to a new instance under another claim.
 func (r *room) continueUnder(g grant) {
-	imported := g.imported.confirm(r)
+	edit := g.edit.confirm(r)
 	if !r.save.HasJournal() && !r.stop() { // a journaled room is encoded before Stop
 		return
 	}
@@ -284,7 +284,7 @@ func (r *room) continueUnder(g grant) {
 	body, cut, err := r.actor.Encode()
 	var migrationState, replaced []byte
 	if err == nil {
-		replaced = imported.encode(r, body, cut.StateVersion())
+		replaced = edit.encode(r, body, cut.StateVersion())
 		migrationState, err = r.actor.PackUnsaved(now, math.MaxInt)
 	}
 	if r.save.HasJournal() {
@@ -299,14 +299,14 @@ func (r *room) continueUnder(g grant) {
 	}
 	var n *room
 	if err == nil && replaced != nil {
-		n = imported.start(r, g, from, replaced)
+		n = edit.start(r, g, from, replaced)
 	}
 	if err == nil && n == nil {
 		n, err = r.host.runWithTimeout(nil, func() (*room, error) { return r.host.newRoom(*r.kind, g, from) })
 	}
 	if err == nil {
 		n.save.Reclaimed(now)
-		n.activation.How = "reclaimed"
+		n.origin = OriginReclaimed
 		if r.host.addSuccessor(n) {
 			n.register()
 			r.remove(nil)
@@ -329,4 +329,27 @@ func (r *room) reactivation() *pendingActivation {
 		f.unusedUnder, f.lastUsed = r.holder, r.lastUsed
 	}
 	return f
+}
+
+// endReason returns why an instance ended, as a label for metrics.
+func endReason(why error) string {
+	switch why.(type) {
+	case *failedError:
+		return "failed"
+	case *reclaimedError:
+		return "reclaimed"
+	case *endedError:
+		return "closed"
+	}
+	switch {
+	case errors.Is(why, errIdle):
+		return "idle"
+	case errors.Is(why, errShutdown):
+		return "shutdown"
+	case errors.Is(why, errMoved):
+		return "moved"
+	case errors.Is(why, errHandedOver), errors.Is(why, errLeft):
+		return "restart"
+	}
+	return "fenced"
 }

@@ -206,12 +206,12 @@ func TestEmptyRoomIsUnloadedAndComesBack(t *testing.T) {
 		p.waitAck(t, 3, 0)
 		h.gateways.linkDown(l)
 		time.Sleep(2500 * time.Millisecond)
-		if len(h.List()) != 1 {
+		if len(h.admin().List()) != 1 {
 			t.Fatal("room is gone before its time")
 		}
 		time.Sleep(time.Second)
 		synctest.Wait()
-		if got := h.List(); len(got) != 0 {
+		if got := h.admin().List(); len(got) != 0 {
 			t.Fatalf("room is still there: %+v", got)
 		}
 		if l := h.Load(); l != (Load{}) {
@@ -327,7 +327,7 @@ func TestShutdownGivesUpOnAStuckRoom(t *testing.T) {
 	}
 	ctx, cancel := contextOf(t)
 	ended := make(chan error, 1)
-	go func() { ended <- h.Run(ctx) }()
+	go func() { ended <- h.admin().Run(ctx) }()
 	until(t, "host is ready", func() bool { return h.Ready() == nil })
 	n := &node{Host: h, store: v}
 	_, p, _ := joined(t, n, "tally/one")
@@ -444,7 +444,7 @@ func TestCloseWhileClaimedAgain(t *testing.T) {
 				<-waits
 				closed := make(chan error, 1)
 				go func() {
-					_, err := h.Commands.command(t.Context(), id, &roomCommand{do: commandClose, reason: "done"})
+					err := h.admin().CloseWithoutCopy(t.Context(), because(id, "done"))
 					closed <- err
 				}()
 				synctest.Wait()

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/base/peer"
-	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/engine/drain"
 	"github.com/limpet-games/limpet/wire"
@@ -83,7 +82,7 @@ func (w *handedOver) waitInVain(t *testing.T, k rooms.Kind) {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
-	go func() { ended <- h.Run(ctx) }()
+	go func() { ended <- h.admin().Run(ctx) }()
 	until(t, "it waits for the store", h.Handover.adoption.waits.Load)
 	wantCode(t, h, w.p.room, wire.ModeJoin, wire.CodeUnavailable)
 	cancel()
@@ -152,11 +151,11 @@ func TestDrainWaitsForTheStore(t *testing.T) {
 		}
 		until(t, "the drain says so", func() bool { return w.a.Drainer.Status().Waits != "" })
 		time.Sleep(lonely + 50*time.Millisecond) // it would be lonely by now
-		if s := w.a.Drainer.Status(); s.State != api.DrainRunning || s.Left != 5 || s.ETA != -1 || s.Failures != 0 {
+		if s := w.a.Drainer.Status(); s.State != drain.Running || s.Left != 5 || s.ETA != -1 || s.Failures != 0 {
 			t.Errorf("without the store: %+v", s)
 		}
 		w.a.store.fail(nil)
-		if s := w.wait(t); s.State != api.DrainDone || s.Moved != 5 || s.Waits != "" {
+		if s := w.wait(t); s.State != drain.Done || s.Moved != 5 || s.Waits != "" {
 			t.Errorf("with the store again: %+v", s)
 		}
 	})
@@ -171,7 +170,7 @@ func TestDrainWithoutAStoreHasADeadline(t *testing.T) {
 		if err := w.a.Drainer.StartUnplanned(drain.Options{Deadline: 200 * time.Millisecond}); err != nil {
 			t.Fatal(err)
 		}
-		if s := w.wait(t); s.State != api.DrainFailed || s.Left != 2 || !strings.Contains(s.Error, "store outage") {
+		if s := w.wait(t); s.State != drain.Failed || s.Left != 2 || !strings.Contains(s.Error, "store outage") {
 			t.Errorf("%+v", s)
 		}
 	})

@@ -16,8 +16,8 @@ type expiry struct {
 	ended func()
 }
 
-// Expire implements retention.Host.
-func (h retentionHost) Expire(ctx context.Context, c snapshot.Claim, ended func()) bool {
+// Expire is like StartInTurn. The room closes once it is idle, and then calls ended, unless it has been used since the claim.
+func (h *Host) Expire(ctx context.Context, c snapshot.Claim, ended func()) bool {
 	m := h.reminders
 	if !m.awaitTurn(ctx) {
 		return false

@@ -59,3 +59,9 @@ func (c *Config) refusalAtGate() error {
 	}
 	return &wire.Error{Code: wire.CodeUnavailable, RetryMS: 200, Text: "host's build is not accepted yet"}
 }
+
+// AwaitGate reports whether the host's gate has opened before ctx was done.
+func (h *Host) AwaitGate(ctx context.Context) bool { return h.cfg.awaitGate(ctx) }
+
+// CheckGate returns the error for a request that needs an accepted build, or nil.
+func (h *Host) CheckGate() error { return h.cfg.refusalAtGate() }

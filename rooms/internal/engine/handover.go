@@ -12,7 +12,6 @@ import (
 	"github.com/limpet-games/limpet/internal/base/sys/fault"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
-	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/handover"
 	"github.com/limpet-games/limpet/wire"
@@ -65,10 +64,10 @@ type Handover struct {
 	health     *StoreHealth
 	claims     *claimer
 	supervisor *Supervisor
-	copies     *copies.Keeper
-	starter    roomStarter
-	storeID    func() uint32 // a hash; 0 until it is known
-	draining   func() bool
+
+	starter  roomStarter
+	storeID  func() uint32 // a hash; 0 until it is known
+	draining func() bool
 
 	adoption adoption
 }

@@ -12,7 +12,6 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/base/peer"
-	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/snapshot/handover"
 	"github.com/limpet-games/limpet/test/harness/tmpfs"
@@ -37,14 +36,14 @@ func TestRestartWithoutPlaceInSharedMemory(t *testing.T) {
 		kind  rooms.Kind
 		free  int // pages
 		alone bool
-		want  api.Adoption
+		want  Adoption
 	}{
-		"no place for the room":                       {kind: tallyKind(), free: 2, want: api.Adoption{Rooms: 1, Stored: 1}},
-		"a ticking one":                               {kind: tickingKind(), free: 2, want: api.Adoption{Rooms: 1, Stored: 1}},
-		"a journaled one":                             {kind: journaled(tallyKind()), free: 2, want: api.Adoption{Rooms: 1, Stored: 1}},
-		"no place for anything":                       {kind: tallyKind(), want: api.Adoption{Rooms: 1, Stored: 1, Error: "no space left on device"}},
-		"one that is nowhere else":                    {kind: fleetingKind(), free: 2, want: api.Adoption{Rooms: 1, Other: 1}},
-		"one that is nowhere else, and no other host": {kind: fleetingKind(), free: 2, alone: true, want: api.Adoption{Rooms: 1, Other: 1, Lost: 1}},
+		"no place for the room":                       {kind: tallyKind(), free: 2, want: Adoption{Rooms: 1, Stored: 1}},
+		"a ticking one":                               {kind: tickingKind(), free: 2, want: Adoption{Rooms: 1, Stored: 1}},
+		"a journaled one":                             {kind: journaled(tallyKind()), free: 2, want: Adoption{Rooms: 1, Stored: 1}},
+		"no place for anything":                       {kind: tallyKind(), want: Adoption{Rooms: 1, Stored: 1, Error: "no space left on device"}},
+		"one that is nowhere else":                    {kind: fleetingKind(), free: 2, want: Adoption{Rooms: 1, Other: 1}},
+		"one that is nowhere else, and no other host": {kind: fleetingKind(), free: 2, alone: true, want: Adoption{Rooms: 1, Other: 1, Lost: 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -16,7 +16,6 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/internal/base/sys/fault"
-	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
 	"github.com/limpet-games/limpet/rooms/internal/save/batch"
@@ -55,11 +54,30 @@ type adoption struct {
 	waits atomic.Bool   // for the store; nothing has changed yet
 
 	mu     sync.Mutex
-	report api.Adoption // guarded by mu
+	report Adoption // guarded by mu
+}
+
+// Adoption describes how a host adopted its predecessor's rooms in a handover.
+type Adoption struct {
+	Restarts int    // handovers of this process so far
+	Build    string // of the predecessor
+	Rooms    int
+	Shared   int // restored from shared memory
+	Stored   int // restored from the store, on demand at the latest
+	Other    int // live on another host, closed, or failed to load
+	// Rewound counts the rooms that rolled back to an earlier checkpoint, on any host. Lost counts those that are gone
+	// or failed to load. All other rooms continued unchanged.
+	Rewound  int
+	Lost     int
+	Bytes    int64
+	FrozenMS float64 // time to write the rooms
+	AdoptMS  float64 // time to adopt them
+	TotalMS  float64 // time from the command until the last room ran
+	Error    string
 }
 
 // Adoption reports the result of the last handover. It returns false if there was none, or if it is in progress.
-func (ho *Handover) Adoption() (api.Adoption, bool) {
+func (ho *Handover) Adoption() (Adoption, bool) {
 	a := &ho.adoption
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -90,7 +108,7 @@ func (ho *Handover) adopt(ctx context.Context) {
 	defer ho.mayServe()
 	defer close(ho.adoption.done)
 	defer ho.adoption.waits.Store(false)
-	var rep api.Adoption
+	var rep Adoption
 	var listed Tally
 	var failed string
 	if in := ho.cfg.Inherited; in != nil {
@@ -197,7 +215,7 @@ const (
 )
 
 // adoptAll adopts every room in a file.
-func (ho *Handover) adoptAll(ctx context.Context, file *handover.Reader, rep *api.Adoption) {
+func (ho *Handover) adoptAll(ctx context.Context, file *handover.Reader, rep *Adoption) {
 	fault.Point("adopt.taken")
 	rep.Build = file.Build
 	flights := ho.table.expectAll(file, ho.kinds)
@@ -222,7 +240,7 @@ func (ho *Handover) adoptAll(ctx context.Context, file *handover.Reader, rep *ap
 		}
 	}()
 	var mu sync.Mutex
-	ho.copies.AwaitDeploy(ctx)
+	ho.cfg.hooks.BeforeAdoption(ctx)
 	var here, stored, copied errgroup.Group
 	copied.SetLimit(maxConcurrentCopies)
 	here.SetLimit(runtime.GOMAXPROCS(0))
@@ -230,7 +248,7 @@ func (ho *Handover) adoptAll(ctx context.Context, file *handover.Reader, rep *ap
 	for part := range handed {
 		for _, on := range part {
 			eg := &here
-			switch waitsForCopy := ho.copies.MayCopy(on.room.Claim); {
+			switch waitsForCopy := ho.cfg.hooks.NeedsState(on.room.Claim); {
 			case on.room.InStore:
 				eg = &stored
 			case waitsForCopy && on.room.Size() <= smallCopy:
@@ -276,7 +294,7 @@ func (w *gcPacer) add(n int) {
 }
 
 // fromStore counts rooms that stay in the store until they are requested.
-func (ho *Handover) fromStore(a *api.Adoption, t Tally) {
+func (ho *Handover) fromStore(a *Adoption, t Tally) {
 	ho.metrics.adopted.WithLabelValues(adoptedStored).Add(float64(t.Rooms - t.Lost))
 	a.Rooms += t.Rooms
 	a.Stored += t.Rooms - t.Lost
@@ -416,7 +434,7 @@ func (ho *Handover) placed(id wire.RoomID) {
 }
 
 // countAdopted adds a room's result to the report.
-func countAdopted(a *api.Adoption, result string, r *handover.Room, durable bool) {
+func countAdopted(a *Adoption, result string, r *handover.Room, durable bool) {
 	a.Rooms++
 	switch result {
 	case adoptedShared:

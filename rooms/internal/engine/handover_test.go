@@ -116,7 +116,7 @@ func TestARequestDoesNotOvertakeTheAdoption(t *testing.T) {
 			}
 		})()
 		var running sync.WaitGroup
-		running.Go(func() { _ = h.Run(t.Context()) })
+		running.Go(func() { _ = h.admin().Run(t.Context()) })
 		t.Cleanup(running.Wait)
 		<-h.Handover.adoption.done
 		if rep, _ := h.Handover.Adoption(); rep.Shared != 1 || early == nil {

@@ -20,12 +20,10 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/engine/balance"
 	"github.com/limpet-games/limpet/rooms/internal/engine/builds"
 	"github.com/limpet-games/limpet/rooms/internal/engine/drain"
+	"github.com/limpet-games/limpet/rooms/internal/engine/inflight"
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
+	"github.com/limpet-games/limpet/rooms/internal/kind/compat"
 	"github.com/limpet-games/limpet/rooms/internal/mail/courier"
-	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
-	"github.com/limpet-games/limpet/rooms/internal/manage/declared"
-	"github.com/limpet-games/limpet/rooms/internal/manage/retention"
-	"github.com/limpet-games/limpet/rooms/internal/manage/stored"
 	"github.com/limpet-games/limpet/rooms/internal/save"
 	"github.com/limpet-games/limpet/rooms/internal/save/recentwrites"
 	"github.com/limpet-games/limpet/snapshot"
@@ -35,18 +33,15 @@ import (
 // Host runs the rooms of one process. It starts rooms and serves the directory; everything else belongs to one of its
 // parts. Its methods are safe for concurrent use.
 type Host struct {
-	// The parts that the process's wiring and the admin API call.
+	// The parts that code outside the engine calls.
 	Commands   *Commands
-	Stored     *stored.Rooms
+	Records    *Records
 	Drainer    *drain.Drainer
 	Balancer   *balance.Balancer
 	Handover   *Handover
 	Supervisor *Supervisor
 	Health     *StoreHealth
 	Versions   *Versions
-	Declared   *declared.Fields // call Run within its During
-	Copies     *copies.Keeper
-	Data       *Data
 	Calls      *callstats.Stats
 	LookUp     admit.LookupFunc
 
@@ -70,8 +65,6 @@ type Host struct {
 	reminders *reminders
 	builds    *builds.Mediator
 	courier   *courier.Courier
-	gone      *stored.GoneCheck
-	retention *retention.Service
 
 	rewrites *recentwrites.Scheduler
 }
@@ -89,6 +82,7 @@ func New(cfg Config) (*Host, error) {
 		return nil, err
 	}
 	h := &Host{cfg: cfg, log: cfg.Log, kinds: kinds, table: newRoomTable(cfg.Alarms)}
+	h.cfg.hooks = noHooks{h.table}
 	h.makers = make(map[string]creator.Rule, len(kinds))
 	for name, k := range kinds {
 		h.makers[name] = creator.RuleOf(k)
@@ -107,13 +101,12 @@ func New(cfg Config) (*Host, error) {
 	h.Supervisor = newSupervisor(&h.cfg, h.clock, h.table, h.claims)
 	h.Supervisor.calls = h.Calls
 	h.Supervisor.lag = lagWatch{log: cfg.History, lease: h.lease, base: time.Now(), stalls: &h.Health.stalls}
-	h.Copies = h.newKeeper()
 	h.gateways = newGatewayLinks(&h.cfg, h.metrics, h.table)
 	h.initMigration()
 	h.initBuilds()
-	h.initCommands()
-	h.initStored()
-	targets := courierHost{&h.cfg, h.table, h.claims, h.Health, h.gone}
+	h.Commands = &Commands{h.table, h.archives, inflight.New(maxBackendCommands, "too many concurrent room commands")}
+	h.Records = &Records{h.claims, h.archives, h.reminders}
+	targets := courierHost{&h.cfg, h.table, h.claims, h.Health}
 	h.courier = courier.New(courier.Config{Node: cfg.Node, Host: targets, Mesh: cfg.Mesh, Log: h.log, Metrics: cfg.Metrics})
 	h.LookUp = h.newRoomLookups(targets.Absent).lookUp
 	h.gateways.admitter = newAdmitter(cfg.Metrics, h.Calls, kinds, h.LookUp)
@@ -179,15 +172,8 @@ func (h *Host) initMigration() {
 	h.Handover = &Handover{
 		cfg: cfg, log: h.log, kinds: h.kinds, metrics: h.metrics, table: h.table, lease: h.lease, health: h.Health,
 		claims: h.claims, supervisor: h.Supervisor, starter: h, draining: h.Drainer.Draining,
-		copies: h.Copies, storeID: h.heartbeat.sum.Load, adoption: adoption{done: make(chan struct{})},
+		storeID: h.heartbeat.sum.Load, adoption: adoption{done: make(chan struct{})},
 	}
-}
-
-// initCommands creates the part that serves operators and backends.
-func (h *Host) initCommands() {
-	operators := newSlots(maxCommands, "too many concurrent operator requests")
-	h.Commands = &Commands{table: h.table, archives: h.archives, operatorSlots: operators,
-		backendSlots: newSlots(maxBackendCommands, "too many concurrent room commands")}
 }
 
 // UseDirectory sets Config.Place, Locate, Placed and Released from a directory service, which itself needs the host in
@@ -199,6 +185,31 @@ func (h *Host) UseDirectory(s *directory.Service) {
 
 // UseRules sets Config.Admit, for rules that need the host's store. Call it before Run and before the links run.
 func (h *Host) UseRules(admit func(*peer.Attach) *wire.Error) { h.cfg.Admit = admit }
+
+// Kinds returns the kinds that this process runs, with their defaults. The caller must not modify them.
+func (h *Host) Kinds() map[string]*rooms.Kind { return h.kinds }
+
+// Build returns the name of the host's build, and the ID that its messages carry as their author.
+func (h *Host) Build() (name string, author compat.ID) {
+	return h.Supervisor.quarantine.build, h.builds.ID()
+}
+
+// Now returns the time by the cluster's clock.
+func (h *Host) Now() time.Time { return h.clock.At(time.Now()) }
+
+// RoomsContext returns a context that is done when the host stops its rooms.
+func (h *Host) RoomsContext() context.Context { return h.table.runCtx() }
+
+// ErrNoDirectory is the error of a host that is not part of a cluster, if it needs to find a room.
+var ErrNoDirectory = errors.New("host has no directory")
+
+// Locate has the directory find a room that exists, and start it on some host if necessary.
+func (h *Host) Locate(ctx context.Context, id wire.RoomID) (directory.Location, error) {
+	if h.cfg.Locate == nil {
+		return directory.Location{}, ErrNoDirectory
+	}
+	return h.cfg.Locate(ctx, directory.Request{Room: id, Mode: wire.ModeJoin})
+}
 
 // AwaitTurn waits for the rooms that are waiting for the CPU, or until ctx is done.
 func (h *Host) AwaitTurn(ctx context.Context) { h.table.queue.Await(ctx) }
@@ -217,14 +228,14 @@ func (h *Host) Run(ctx context.Context) error {
 	defer stopLease()
 	var eg errgroup.Group
 	goAll(leased, &eg, h.lease.Run, h.Health.split.Run)
-	goAll(services, &eg, h.saves.Run, h.claims.run, h.Copies.Run, h.reminders.writer.run, h.Supervisor.watch,
-		h.Supervisor.sweepTroubles, h.gateways.rollCalls.Run,
-		h.heartbeat.run, h.Health.loss.run, h.Health.loss.backups.run, h.rewrites.Run, h.Versions.run, h.archives.run, h.courier.Run, h.gone.Run, h.cfg.afterGate(h.builds.Run))
+	goAll(services, &eg, h.saves.Run, h.claims.run, h.reminders.writer.run, h.Supervisor.watch,
+		h.gateways.rollCalls.Run,
+		h.heartbeat.run, h.Health.loss.run, h.Health.loss.backups.run, h.rewrites.Run, h.Versions.run, h.archives.run, h.courier.Run, h.cfg.afterGate(h.builds.Run))
 	roomsCtx, stopRooms := context.WithCancelCause(services)
 	h.Handover.reserve()
 	h.table.open(roomsCtx)
 	eg.Go(func() error { h.Handover.adopt(roomsCtx); return nil })
-	goAll(roomsCtx, &eg, h.Balancer.Run, h.reminders.run, h.cfg.afterGate(h.retention.Run), h.Health.fill.run)
+	goAll(roomsCtx, &eg, h.Balancer.Run, h.reminders.run, h.Health.fill.run)
 	<-ctx.Done()
 	err := h.shutdown(stopRooms, stopLease)
 	stopServices()

@@ -13,7 +13,6 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/base/cluster/link"
-	"github.com/limpet-games/limpet/internal/node/overload"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/test/support/localnet"
@@ -62,7 +61,7 @@ func startWith(t *testing.T, v *view, cfg Config) *node {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
-	go func() { ended <- h.Run(ctx) }()
+	go func() { ended <- h.admin().Run(ctx) }()
 	n := &node{Host: h, store: v}
 	n.stop = sync.OnceFunc(func() {
 		cancel()
@@ -126,7 +125,7 @@ func startLinkedWith(t *testing.T, mem *memStore, name directory.NodeID, change 
 	h.cfg.Addr = addr
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
-	go func() { ended <- h.Run(ctx) }()
+	go func() { ended <- h.admin().Run(ctx) }()
 	l := &linked{node: &node{Host: h, store: v}, addr: addr, dead: make(chan struct{})}
 	l.stop = sync.OnceFunc(func() { cancel(); <-ended; stopMesh() })
 	l.crash = func() {
@@ -170,12 +169,11 @@ func wantCode(t *testing.T, h *Host, room wire.RoomID, mode wire.Mode, want wire
 	}
 }
 
-// newRouted is New, for handlers that package methods gives their routes.
+// newRouted is newManaged, for handlers that package methods gives their routes.
 func newRouted(cfg Config) (*Host, error) {
 	cfg.Kinds = slices.Clone(cfg.Kinds)
 	for i, k := range cfg.Kinds {
 		cfg.Kinds[i] = methods.Routed(k)
 	}
-	cfg.Rest = (*overload.Pacer)(nil).Rest
-	return New(cfg)
+	return newManaged(cfg)
 }

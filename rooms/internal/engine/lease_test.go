@@ -114,7 +114,7 @@ func TestWokenHostThatLostItsRoomStops(t *testing.T) {
 				t.Errorf("heard %v from a copy that was taken over", m)
 			}
 		}
-		until(t, "copy is out", func() bool { return len(h.List()) == 0 })
+		until(t, "copy is out", func() bool { return len(h.admin().List()) == 0 })
 	})
 }
 
@@ -160,7 +160,7 @@ func TestUnreachableStoreDoesNotStopRooms(t *testing.T) {
 				l.wait(t, "store runs", func(m heard) bool {
 					return isTold(wire.TypeStore)(m) && m.frame[len(m.frame)-1] == 1
 				})
-				if got := h.List(); len(got) != 1 || got[0].Epoch != first.at.Epoch {
+				if got := h.admin().List(); len(got) != 1 || got[0].Epoch != first.at.Epoch {
 					t.Errorf("rooms after: %+v", got)
 				}
 			})
@@ -190,7 +190,7 @@ func TestFencedSaveStopsTheCopy(t *testing.T) {
 				t.Errorf("durable ack %v for what another copy never had", m)
 			}
 		}
-		until(t, "copy is out", func() bool { return len(h.List()) == 0 })
+		until(t, "copy is out", func() bool { return len(h.admin().List()) == 0 })
 	})
 }
 

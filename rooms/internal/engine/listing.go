@@ -6,32 +6,33 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/base/sys/topk"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/wire"
 )
 
 // Open returns open rooms for matchmaking, those with the most players present first. It implements directory.Host.
 func (h *Host) Open(kind string, f wire.Filter, most int) (open []directory.OpenRoom, more bool) {
-	fullest := first[directory.OpenRoom]{most: most, compare: func(a, b directory.OpenRoom) int {
+	fullest := topk.New(most, func(a, b directory.OpenRoom) int {
 		return cmp.Or(cmp.Compare(b.Members+b.Reserved-b.Away, a.Members+a.Reserved-a.Away), cmp.Compare(a.Room, b.Room))
-	}}
+	})
 	for o := range h.openRooms(kind, f.Places()) {
 		if f.Matches(o.Labels) {
-			fullest.add(o)
+			fullest.Add(o)
 		}
 	}
-	return fullest.sorted()
+	return fullest.Sorted()
 }
 
 // Page returns open rooms for a lobby listing, sorted by name. It implements directory.Host.
 func (h *Host) Page(kind string, f wire.Filter, after string, most int) (open []directory.OpenRoom, more bool) {
-	page := first[directory.OpenRoom]{most: most, compare: func(a, b directory.OpenRoom) int { return cmp.Compare(a.Room, b.Room) }}
+	page := topk.New(most, func(a, b directory.OpenRoom) int { return cmp.Compare(a.Room, b.Room) })
 	for o := range h.openRooms(kind, f.Places()) {
 		if o.Room.Name() > after && f.Lists(o.Labels) {
-			page.add(o)
+			page.Add(o)
 		}
 	}
-	return page.sorted()
+	return page.Sorted()
 }
 
 // openRooms iterates over the open rooms of a kind that have so many free places.

@@ -80,7 +80,7 @@ const (
 	evReclaimed   // result of the claim that evReclaim started
 	evSaveAgain   // the store lost data, of any room
 	evMove        // migrate to another host
-	evCommand     // an operator's or backend's command
+	evCommand     // see Command
 	evHandOver    // hand over to the host's next process
 	evReserve     // a seat reservation
 	evTransferred // result of a transfer to another room
@@ -117,7 +117,7 @@ const (
 
 // mailbox queues a room's events in order. Inputs and control events have separate limits, so a flood of one never
 // blocks the other. It always accepts one evPortDown or evPortAway per port, and the host's own events, of which there
-// is at most one per kind plus up to maxCommands operator commands.
+// is at most one per kind plus the commands, which their callers limit.
 type mailbox struct {
 	maxInputs, maxBytes, maxControls int
 

@@ -5,7 +5,6 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/base/cluster/history"
-	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -150,8 +149,10 @@ func (r *room) logMember(p *actor.MemberStatus, what, why string) {
 	e.Msg(what)
 }
 
-// members returns the members as the room last published them.
-func (r *room) members() []actor.MemberStatus {
+// Members returns the members as the room last published them, in join order. In a large room they may be a second old, and
+// MembersAreCurrent tells that. The caller must not modify them.
+func (i Instance) Members() []actor.MemberStatus {
+	r := i.r
 	r.status.mu.Lock()
 	defer r.status.mu.Unlock()
 	switch l := r.status.members; {
@@ -164,24 +165,5 @@ func (r *room) members() []actor.MemberStatus {
 	}
 }
 
-// Players returns up to most memberships of the users that match accepts. It does not wait for any room's loop.
-func (h *Host) Players(match func(user string) bool, most int) (found []api.Place) {
-	now := time.Now()
-	for _, r := range h.table.all() {
-		for _, p := range r.members() {
-			if len(found) == most {
-				return found
-			}
-			if !match(p.User()) {
-				continue
-			}
-			m := api.Place{Room: r.id, Host: h.cfg.Node.Name(), Member: p.Member, User: p.User(), Connected: !p.IsAway(),
-				Conn: p.Conn.String()}
-			if !m.Connected {
-				m.Away = p.AwayFor(now).Seconds()
-			}
-			found = append(found, m)
-		}
-	}
-	return found
-}
+// MembersAreCurrent reports whether a result of Instance.Members is that of the room's last step.
+func MembersAreCurrent(list []actor.MemberStatus) bool { return len(list) <= largeMemberList }

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -10,7 +9,6 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/rooms/internal/mail/courier"
-	"github.com/limpet-games/limpet/rooms/internal/manage/stored"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -29,15 +27,17 @@ type courierHost struct {
 	table  *roomTable
 	claims *claimer
 	health *StoreHealth
-	gone   *stored.GoneCheck
 }
 
 func (h courierHost) Deliver(p *mail.Packet) courier.Delivery {
 	if p.Returned == mail.Gone && h.table.find(p.Destination()) != nil {
-		return h.gone.Submit(p)
+		return h.cfg.hooks.PeerGone(p)
 	}
 	return deliverPacket(h.table, p)
 }
+
+// Deliver passes a packet to its destination, if that is live here.
+func (h *Host) Deliver(p *mail.Packet) courier.Delivery { return deliverPacket(h.table, p) }
 
 func deliverPacket(table *roomTable, p *mail.Packet) courier.Delivery {
 	r := table.find(p.Destination())
@@ -59,7 +59,7 @@ func deliverPacket(table *roomTable, p *mail.Packet) courier.Delivery {
 
 func (h courierHost) Locate(ctx context.Context, q directory.Request) (directory.Location, error) {
 	if h.cfg.Locate == nil {
-		return directory.Location{}, errors.New("host has no directory")
+		return directory.Location{}, ErrNoDirectory
 	}
 	return h.cfg.locateTarget(ctx, q)
 }
@@ -82,7 +82,7 @@ type messageState struct {
 	busyAt   time.Time           // the last step that has begun or ended with messages in progress
 	busy     bool                // it has ended so
 	overdue  bool                // those have outlasted closeGrace
-	authors  []uint64            // the other builds for whose messages the room has been copied
+	authors  []uint64            // the other builds of whose messages the hooks know
 }
 
 // closeGrace is how long a closed room may take to settle its messages before its members learn of the close. Within
@@ -108,7 +108,12 @@ func (r *room) handlePacket(now time.Time, p *mail.Packet) error {
 	if r.Closes() {
 		r.returnPacket(p)
 	} else if !r.keepsOutcomes(p) {
-		r.copyForAuthors(p)
+		for i := range p.Messages {
+			r.beforeMessage(p.Messages[i].Author)
+		}
+		for i := range p.Outcomes {
+			r.beforeMessage(p.Outcomes[i].Author)
+		}
 		r.actor.Finish(now, actor.Received{Packet: p})
 	}
 	if err := r.actor.Failure(); err != nil && r.actor.InAction() {
@@ -167,7 +172,7 @@ func (r *room) keepsOutcomes(p *mail.Packet) bool {
 	if durable { // otherwise, or if the queue is full, the room's next acknowledgment returns too
 		again := *p
 		again.Outcomes = outcomes
-		r.host.gone.Submit(&again)
+		r.host.cfg.hooks.PeerGone(&again)
 	}
 	return true
 }

@@ -8,24 +8,22 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/limpet-games/limpet/internal/base/sys/metric"
-	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/ops/query"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/wire"
 )
 
-// This file shows operators which messages between rooms are waiting, and why.
+// This file publishes which messages between rooms are waiting, and why.
 
-// maxBacklogsListed is the maximum number of targets in a room's description.
-const maxBacklogsListed = 50
+// MessageStatus is what a room publishes about its messages.
+type MessageStatus struct {
+	Outbox   int // messages that have no outcome yet
+	Senders  int // rooms that have unfinished exchanges with it
+	Deferred int // responses that it has postponed
 
-// messageStatus is what a room publishes about its messages.
-type messageStatus struct {
-	outbox, senders, deferred int
-	stalledSince              time.Time // zero unless messages are late
-	stalledOn                 wire.RoomID
-	why                       string
+	StalledSince time.Time   // zero unless messages are late
+	StalledOn    wire.RoomID // empty if no single room is the reason
+	Why          string
 }
 
 // publishMessagesLocked updates the status and the metrics. The caller holds status.mu.
@@ -37,51 +35,18 @@ func (r *room) publishMessagesLocked() {
 	s := r.actor.MessageStatus()
 	r.metrics.messages.add(s.MessageCounts, m.counted)
 	m.counted = s.MessageCounts
-	to := messageStatus{outbox: s.Outbox, senders: s.Senders, deferred: s.Deferred, stalledOn: s.Slowest.Room, why: s.Slowest.Why}
+	to := MessageStatus{Outbox: s.Outbox, Senders: s.Senders, Deferred: s.Deferred, StalledOn: s.Slowest.Room, Why: s.Slowest.Why}
 	switch {
 	case s.Slowest.Room != "":
 		now := time.Now()
-		to.stalledSince = now.Add(s.Slowest.Since.Sub(r.actor.Clock(now)))
+		to.StalledSince = now.Add(s.Slowest.Since.Sub(r.actor.Clock(now)))
 	case m.overdue && r.actor.HasMessages():
-		to.stalledSince, to.why = m.closedAt, "closed, and waiting for its senders"
+		to.StalledSince, to.Why = m.closedAt, "closed, and waiting for its senders"
 	}
 	if r.status.messages == nil {
-		r.status.messages = new(messageStatus)
+		r.status.messages = new(MessageStatus)
 	}
 	*r.status.messages = to
-}
-
-// observe copies the status, which may be nil, for a query.
-func (s *messageStatus) observe(now time.Time, to *query.Room) {
-	if s == nil {
-		return
-	}
-	to.Outbox, to.Deferred = s.outbox, s.deferred
-	if !s.stalledSince.IsZero() {
-		to.Stalled, to.Stall = now.Sub(s.stalledSince).Seconds(), s.why
-		if s.stalledOn != "" {
-			to.Stall = string(s.stalledOn) + ": " + s.why
-		}
-	}
-}
-
-// backlogs lists the rooms that this one waits for.
-func (r *room) backlogs(now time.Time) (list []api.Backlog) {
-	all := r.actor.Backlogs()
-	for _, b := range all[:min(len(all), maxBacklogsListed)] {
-		list = append(list, api.Backlog{
-			Room: b.Room, Pending: b.Pending, Deferred: b.Deferred, Stalled: r.actor.Clock(now).Sub(b.Since).Seconds(), Why: b.Why,
-		})
-	}
-	return list
-}
-
-// messageSteps lists the latest steps of the room's messages.
-func (r *room) messageSteps() (list []api.MessageStep) {
-	for n, m := range r.actor.MessageHistory {
-		list = append(list, api.MessageStep{N: n, Step: m.Step.String(), Room: m.Peer, Type: m.Type()})
-	}
-	return list
 }
 
 // messageCounters are the counters of one kind.
@@ -140,9 +105,9 @@ func (c messageCollector) Collect(ch chan<- prometheus.Metric) {
 	for _, r := range c.table.all() {
 		r.status.mu.Lock()
 		if s, sum := r.status.messages, by[r.kind.Name]; s != nil {
-			sum[0], sum[1], sum[2] = sum[0]+float64(s.outbox), sum[1]+float64(s.senders), sum[2]+float64(s.deferred)
-			if !s.stalledSince.IsZero() {
-				sum[3] = max(sum[3], time.Since(s.stalledSince).Seconds())
+			sum[0], sum[1], sum[2] = sum[0]+float64(s.Outbox), sum[1]+float64(s.Senders), sum[2]+float64(s.Deferred)
+			if !s.StalledSince.IsZero() {
+				sum[3] = max(sum[3], time.Since(s.StalledSince).Seconds())
 			}
 		}
 		r.status.mu.Unlock()

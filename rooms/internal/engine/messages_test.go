@@ -15,7 +15,6 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/internal/ops/query"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/snapshot"
@@ -141,7 +140,7 @@ func (c *messageCluster) tell(room wire.RoomID, text string) string {
 func (c *messageCluster) settle() {
 	c.t.Helper()
 	time.Sleep(time.Minute)
-	if live, reminders := c.host.List(), c.store.Reminders(); len(live)+len(reminders) > 0 {
+	if live, reminders := c.host.admin().List(), c.store.Reminders(); len(live)+len(reminders) > 0 {
 		c.t.Fatalf("rooms %+v and reminders %+v are left", live, reminders)
 	}
 }
@@ -213,10 +212,10 @@ func TestPanicsOnMessagesAreSkipped(t *testing.T) {
 		}
 		c.failOver()
 		c.tell("tally/a", "log")
-		if d, err := c.host.Commands.Detail(t.Context(), "tally/a"); err != nil || len(d.Failed) != 1 || d.Failed[0].Method != "Reply" {
+		if d, err := c.host.admin().Room(t.Context(), about("tally/a")); err != nil || len(d.Failed) != 1 || d.Failed[0].Method != "Reply" {
 			t.Errorf("the room's description has the failed calls %+v, %v; want the reply", d.Failed, err)
 		}
-		got, err := c.host.Commands.FailedCalls(t.Context(), api.CallsOrder{Room: "tally/a"}, DiscardCalls)
+		got, err := c.host.admin().DiscardCalls(t.Context(), api.CallsOrder{Room: "tally/a"})
 		if err != nil || len(got.Calls) != 1 || got.Calls[0].Method != "Reply" || got.Calls[0].Name != "tally/b" {
 			t.Errorf("the failed calls are %+v, %v; want the reply", got, err)
 		}
@@ -287,7 +286,7 @@ func TestRoomReturnsPacketsWhileItsTombstoneIsInFlight(t *testing.T) {
 		time.Sleep(100 * time.Millisecond)
 		c.tell("tally/a", "tally/b hello")
 		time.Sleep(500 * time.Millisecond)
-		if d, err := c.host.Commands.Detail(t.Context(), "tally/a"); len(d.Backlogs) != 1 || d.Backlogs[0].Why != "the room is moving or closing" {
+		if d, err := c.host.admin().Room(t.Context(), about("tally/a")); len(d.Backlogs) != 1 || d.Backlogs[0].Why != "the room is moving or closing" {
 			t.Errorf("the sender waits for %+v, %v", d.Backlogs, err)
 		}
 		c.settle()
@@ -303,7 +302,7 @@ func TestDetailsListTheLatestMessages(t *testing.T) {
 		for room, want := range map[wire.RoomID]string{
 			"tally/a": "[{1 sent tally/b } {2 replied tally/b }] <nil>", "tally/b": "[{1 received tally/a }] <nil>",
 		} {
-			if d, err := c.host.Commands.Detail(t.Context(), room); fmt.Sprint(d.Messages, err) != want {
+			if d, err := c.host.admin().Room(t.Context(), about(room)); fmt.Sprint(d.Messages, err) != want {
 				t.Errorf("%s: got %v, %v; want %s", room, d.Messages, err, want)
 			}
 		}
@@ -316,15 +315,14 @@ func TestOperatorsSeeStalledMessages(t *testing.T) {
 		c.tell("tally/a", "tally/b one")
 		c.tell("tally/a", "tally/b two")
 		time.Sleep(time.Minute)
-		d, err := c.host.Commands.Detail(t.Context(), "tally/a")
+		d, err := c.host.admin().Room(t.Context(), about("tally/a"))
 		if got, want := fmt.Sprint(d.Outbox, d.Backlogs, err), "2 [{tally/b 2 0 60 it is broken}] <nil>"; got != want {
 			t.Errorf("details: %s, want %s", got, want)
 		}
-		var row query.Room
-		if c.host.table.find("tally/a").observe(time.Now(), &row); row.Stalled != 60 || row.Stall != "tally/b: it is broken" {
+		if row := scanTable(t, c.host.Host, "stalled, stall where room = 'tally/a'"); row != "[[60 tally/b: it is broken]]" {
 			t.Errorf("a query sees %+v", row)
 		}
-		if saved, err := c.host.Stored.Get(t.Context(), "tally/a"); err != nil || saved.Outbox != 2 {
+		if saved, err := c.host.admin().SavedRoom(t.Context(), about("tally/a")); err != nil || saved.Outbox != 2 {
 			t.Errorf("the stored room has %d messages: %v", saved.Outbox, err)
 		}
 	})
@@ -344,10 +342,7 @@ func TestStoredMessagesAreNeverDropped(t *testing.T) {
 					t.Fatalf("the checkpoint is unreadable: %v", err)
 				}
 			}
-			look, _, err := retentionHost{}.Inspect(l)
-			if err != nil {
-				t.Fatal(err)
-			}
+			look := inspect(t, l)
 			const lastReleasedEntry = 17
 			return head.Format > 2 || slices.ContainsFunc(l.Journal.Entries, func(e []byte) bool { return e[0] > lastReleasedEntry }), look.Unfinished
 		}
@@ -388,10 +383,10 @@ func TestDeferredRequestsSurviveCrashAndAreLimited(t *testing.T) {
 		if got := responses(l); got != "1 first" {
 			t.Errorf("after a crash, the responses are %q", got)
 		}
-		if err := c.host.Commands.Kick(t.Context(), "tally/a", 100, ""); err != nil {
+		if err := c.host.admin().Kick(t.Context(), aboutMember("tally/a", 100, "")); err != nil {
 			t.Fatal(err)
 		}
-		if d, err := c.host.Commands.Detail(t.Context(), "tally/a"); err != nil || d.Deferred != 0 {
+		if d, err := c.host.admin().Room(t.Context(), about("tally/a")); err != nil || d.Deferred != 0 {
 			t.Errorf("after a kick, %d responses are deferred: %v", d.Deferred, err)
 		}
 	})

@@ -279,15 +279,17 @@ func (c *liveCollector) Collect(ch chan<- prometheus.Metric) {
 	}
 	ch <- prometheus.MustNewConstMetric(descDraining, prometheus.GaugeValue, draining)
 	now := time.Now()
+	var i Status
 	for _, r := range c.table.all() {
-		s, i := by[r.kind.Name], r.info(now)
+		Instance{r}.Read(now, &i)
+		s := by[r.kind.Name]
 		s.rooms++
 		s.members += float64(i.Members)
 		s.connected += float64(i.Connected)
 		s.spectators += float64(i.Spectators)
-		s.unsaved = max(s.unsaved, i.Unsaved)
+		s.unsaved = max(s.unsaved, i.Unsaved.Seconds())
 		s.waiting += float64(r.box.waiting())
-		s.tasks += float64(r.status.waitingTasks())
+		s.tasks += float64(i.Tasks)
 	}
 	for name, s := range by {
 		for d, v := range map[*prometheus.Desc]float64{descRooms: s.rooms, descMembers: s.members,

@@ -116,15 +116,21 @@ type migratable struct{ r *room }
 
 func (m migratable) ID() wire.RoomID      { return m.r.id }
 func (m migratable) Want() directory.Want { return m.r.want() }
-func (m migratable) Members() int         { return m.r.info(time.Now()).Members }
-func (m migratable) Ended() bool          { return m.r.hasEnded() }
+
+func (m migratable) Ended() bool { return m.r.hasEnded() }
+
+func (m migratable) Members() int {
+	var s Status
+	Instance(m).Read(time.Now(), &s)
+	return s.Members
+}
 
 func (m migratable) Pinned() bool {
 	return m.r.moving.Load() || m.r.kind.Placement == rooms.ByHash() || m.r.followsMessages()
 }
 
 func (m migratable) ArrivedAt() time.Time {
-	if !m.r.arrived {
+	if m.r.origin != OriginMoved {
 		return time.Time{}
 	}
 	return m.r.began

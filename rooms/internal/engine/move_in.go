@@ -315,8 +315,7 @@ func (in *incomingMigrations) start(a *incomingMigration, epoch wire.Epoch, how 
 		in.supervisor.loadFailed(a.Room, err)
 		return "start_failed"
 	}
-	r.arrived = true
-	r.activation.How = "moved"
+	r.origin = OriginMoved
 	if !in.starter.addLive(r) {
 		return "lease_lost"
 	}

@@ -78,17 +78,3 @@ func (x *nameIndex) removeLocked(r *room) {
 	}
 	delete(x.names, r)
 }
-
-// find returns the rooms that may have one of the names and are not in seen, and adds them to seen.
-func (x *nameIndex) find(names map[string]string, seen map[*room]bool) (found []*room) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	for name := range names {
-		for _, r := range x.rooms[maphash.String(nameSeed, name)] {
-			if !seen[r] {
-				seen[r], found = true, append(found, r)
-			}
-		}
-	}
-	return found
-}

@@ -43,7 +43,7 @@ func TestExpelWakesOnlyTheUsersRooms(t *testing.T) {
 		}
 		expel := func(user string, want ...wire.RoomID) {
 			t.Helper()
-			if from, err := a.Commands.Expel(t.Context(), map[string]string{user: "out"}); err != nil || !slices.Equal(from, want) {
+			if from, err := a.admin().Expel(t.Context(), map[string]string{user: "out"}); err != nil || !slices.Equal(from, want) {
 				t.Fatalf("%s is expelled from %v, %v; want %v", user, from, err, want)
 			}
 		}

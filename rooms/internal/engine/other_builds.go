@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/base/sys/version"
 	"github.com/limpet-games/limpet/rooms/internal/engine/builds"
 	"github.com/limpet-games/limpet/rooms/internal/kind/compat"
-	"github.com/limpet-games/limpet/rooms/internal/manage/declared"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -17,10 +17,10 @@ import (
 
 func (h *Host) initBuilds() {
 	cfg, build := &h.cfg, h.Supervisor.quarantine.build
-	h.Declared = declared.New(declared.Config{Build: build, Kinds: h.kinds, Store: h.Tables(), Log: h.log})
 	h.builds = builds.New(builds.Config{
 		Node: cfg.Node, Build: compat.Describe(build, time.Now(), slices.Concat(cfg.Kinds, cfg.Program)), Identity: identityOf(build),
-		CheckData: h.Declared.Check, Host: buildsHost{h.migrator, h.readsStored}, Store: h.Tables(), Mesh: cfg.Mesh, Log: h.log, Metrics: cfg.Metrics,
+		CheckData: func(p compat.Payload) string { return cfg.hooks.CheckData(p) },
+		Host:      buildsHost{h.migrator, h.readsStored}, Store: h.Tables(), Mesh: cfg.Mesh, Log: h.log, Metrics: cfg.Metrics,
 	})
 	h.migrator.builds, h.claims.spare = h.builds, h.spareStored
 }
@@ -79,4 +79,9 @@ func refusalOf(v compat.Verdict) error {
 		return nil
 	}
 	return &wire.Error{Code: wire.CodeBusy, RetryMS: 250, Text: v.Why}
+}
+
+// identityOf returns the identity of this process's build, given its name.
+func identityOf(build string) version.Identity {
+	return version.Identity{Name: build, Executable: version.Executable()}
 }

@@ -2,14 +2,11 @@ package engine
 
 import (
 	"context"
-	"fmt"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/kind/gamedata"
-	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -61,7 +58,7 @@ func (h *Host) readsStored(ctx context.Context, id wire.RoomID) (bool, error) {
 }
 
 // spareStored is called before a kind without durability ends a room that it has found in the store. If another build has
-// saved data in it, the room goes to that build, or gets a copy. After an error, the room must not end.
+// saved data in it, the room goes to that build, or the hooks learn of it. After an error, the room must not end.
 func (h *Host) spareStored(k rooms.Kind, g grant) error {
 	if g.Data == nil && len(g.Journal.Entries) == 0 {
 		return nil
@@ -77,10 +74,5 @@ func (h *Host) spareStored(k rooms.Kind, g grant) error {
 		return err
 	}
 	h.Supervisor.failures.lost.Add(1)
-	return h.Copies.BeforeStart(h.table.runCtx(), copies.Start{
-		Claim: g.Claim, Lost: lost, Loss: fmt.Sprintf("build %s does not store rooms of this kind", h.Supervisor.quarantine.build),
-		Data: func() (api.StoredCopy, error) {
-			return api.StoredCopy{Claim: g.Claim, Data: g.Data, Journal: g.Journal, Note: g.Note}, nil
-		},
-	})
+	return h.cfg.hooks.BeforeStart(h.table.runCtx(), Start{ClaimResult: g.ClaimResult, Lost: lost, Replaced: true})
 }

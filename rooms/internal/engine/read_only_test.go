@@ -33,8 +33,8 @@ func (b *bouncer) readers() map[string]func(context.Context) ([]byte, error) {
 			return b.host.LookUp(ctx, admit.Lookup{From: bouncerDoor, To: bouncerDoor, Data: data})
 		},
 		"command": func(ctx context.Context) ([]byte, error) {
-			o := &roomCommand{do: commandBackend, tell: actor.Command{ID: wire.Instance{1}, Data: data}}
-			if _, err := b.host.table.find(bouncerDoor).give(ctx, o); err != nil {
+			o := &backendCommand{tell: actor.Command{ID: wire.Instance{1}, Data: data}}
+			if err := b.host.table.find(bouncerDoor).give(ctx, &roomCommand{work: o, once: true}); err != nil {
 				return nil, err
 			}
 			return o.told.Data, nil

@@ -10,7 +10,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/engine/balance"
 	"github.com/limpet-games/limpet/rooms/internal/engine/drain"
@@ -46,23 +45,23 @@ func peerOf(h *linked, k rooms.Kind) *directory.Node {
 }
 
 // even waits until the host has finished rebalancing.
-func even(t *testing.T, h *Host) api.BalanceStatus {
+func even(t *testing.T, h *Host) balance.Status {
 	t.Helper()
 	for range 60 {
-		if s := h.Balancer.Status(); s.State == api.BalanceIdle {
+		if s := h.Balancer.Status(); !s.Running {
 			return s
 		}
 		time.Sleep(time.Second)
 	}
 	t.Fatalf("it does not end: %+v", h.Balancer.Status())
-	return api.BalanceStatus{}
+	return balance.Status{}
 }
 
 func TestRebalanceEvensOutAndStops(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newUneven(t, tallyKind(), 20, nil)
 		s := w.a.Balancer.Status()
-		if s.State != api.BalanceIdle || s.MovesAll != 10 || len(s.Moves) != 10 || s.Moves[0].To != "b" || w.b.Load().Rooms != 0 {
+		if s.Running || s.MovesAll != 10 || len(s.Moves) != 10 || s.Moves[0].To != "b" || w.b.Load().Rooms != 0 {
 			t.Fatalf("plan: %+v", s)
 		}
 		if _, err := w.a.Balancer.Start(balance.Options{Rate: 1000}); err != nil {
@@ -97,10 +96,10 @@ func TestRebalanceGivesWayToADrain(t *testing.T) {
 			t.Fatal(err)
 		}
 		s := even(t, w.a.Host)
-		if s.State != api.BalanceIdle || s.Ended != balance.EndedDraining || s.Moved >= 20 {
+		if s.Running || s.Ended != balance.EndedDraining || s.Moved >= 20 {
 			t.Errorf("%+v", s)
 		}
-		if d := w.wait(t); d.State != api.DrainDone {
+		if d := w.wait(t); d.State != drain.Done {
 			t.Errorf("the drain: %+v", d)
 		}
 		if _, err := w.a.Balancer.Start(balance.Options{}); err == nil {
@@ -118,7 +117,7 @@ func TestRebalanceStopped(t *testing.T) {
 		until(t, "some have moved", func() bool { return w.a.Balancer.Status().Moved >= 2 })
 		s := w.a.Balancer.Stop()
 		time.Sleep(time.Minute)
-		if s.State != api.BalanceIdle || s.Ended != balance.EndedStopped || w.b.Load().Rooms > s.Moved+1 {
+		if s.Running || s.Ended != balance.EndedStopped || w.b.Load().Rooms > s.Moved+1 {
 			t.Errorf("%+v, and %d rooms moved in all", s, w.b.Load().Rooms)
 		}
 	})

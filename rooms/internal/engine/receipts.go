@@ -107,7 +107,7 @@ func storedReceipts(l snapshot.LoadResult) ([]actor.Receipt, error) {
 // Recall looks up the response to a command in the stored archive, whether or not the room exists. It works on any
 // host.
 func (cs *Commands) Recall(ctx context.Context, id wire.RoomID, c actor.Command) (a actor.Answer, found bool, err error) {
-	free, err := cs.backendSlots.acquire()
+	free, err := cs.inFlight.Acquire()
 	if err != nil {
 		return a, false, err
 	}

@@ -103,7 +103,7 @@ func (c *bankCluster) start() *bankHost {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	running.Go(func() { _ = h.Run(ctx) }) // a host that was cut off can't save
+	running.Go(func() { _ = h.admin().Run(ctx) }) // a host that was cut off can't save
 	c.t.Cleanup(func() { cancel(); running.Wait() })
 	time.Sleep(3 * time.Second) // leases of crashed hosts expire
 	return h
@@ -290,11 +290,11 @@ func TestKeysOutliveAStoredClose(t *testing.T) {
 		a.fail("all")
 		b := c.start()
 		b.fail("Close")
-		if err := b.Stored.CloseWithoutCopy(t.Context(), bankRoom, ""); err == nil || wire.CodeOf(err).Code != wire.CodeTimeout {
+		if err := b.admin().CloseStoredWithoutCopy(t.Context(), because(bankRoom, "")); err == nil || wire.CodeOf(err).Code != wire.CodeTimeout {
 			t.Errorf("a close that the store did not confirm: %v", err)
 		}
 		b.fail("")
-		if err := b.Stored.CloseWithoutCopy(t.Context(), bankRoom, ""); err != nil {
+		if err := b.admin().CloseStoredWithoutCopy(t.Context(), because(bankRoom, "")); err != nil {
 			t.Fatal(err)
 		}
 		b.wantRecalled(1, "add", "1")
@@ -354,7 +354,7 @@ func TestUnsavableRoomCloses(t *testing.T) {
 		if _, err := h.tell(1, "add"); err == nil {
 			t.Error("a command is confirmed without a checkpoint")
 		}
-		if err := h.Commands.CloseRoom(t.Context(), bankRoom, ""); err != nil {
+		if err := h.admin().CloseWithoutCopy(t.Context(), because(bankRoom, "")); err != nil {
 			t.Error(err)
 		}
 	})
@@ -386,7 +386,7 @@ var journaledOnly = map[string]rooms.Durability{"journal": rooms.Journal()}
 func TestReadsWaitForTheJournal(t *testing.T) {
 	inBankCluster(t, journaledOnly, func(t *testing.T, c *bankCluster) {
 		h := c.start().open()
-		label := func() string { return h.ListDurable(t.Context(), api.ListOrder{Most: 10}).Rooms[0].Labels["count"] }
+		label := func() string { return listDurable(t, h.Host)[0].Labels["count"] }
 		h.wantAnswer(1, "label", "1")
 		if got := label(); got != "1" {
 			t.Errorf("after the answer the list shows %q", got)
@@ -395,7 +395,7 @@ func TestReadsWaitForTheJournal(t *testing.T) {
 		var waiting sync.WaitGroup
 		waiting.Go(func() { h.wantAnswer(2, "label", "2") })
 		time.Sleep(10 * time.Millisecond)
-		if _, err := h.Commands.ShownState(t.Context(), bankRoom, 0); err == nil || wire.CodeOf(err).Code != wire.CodeBusy {
+		if _, err := h.admin().ShownState(t.Context(), about(bankRoom)); err == nil || wire.CodeOf(err).Code != wire.CodeBusy {
 			t.Errorf("a state that is not stored is answered %v", err)
 		}
 		if got := label(); got != "1" {
@@ -403,13 +403,13 @@ func TestReadsWaitForTheJournal(t *testing.T) {
 		}
 		h.fail("")
 		waiting.Wait()
-		if _, err := h.Commands.ShownState(t.Context(), bankRoom, 0); err != nil || label() != "2" {
+		if _, err := h.admin().ShownState(t.Context(), about(bankRoom)); err != nil || label() != "2" {
 			t.Errorf("once it is stored: %v, label %q", err, label())
 		}
 
 		h.fail("all")
 		c.start().open().wantAnswer(3, "add", "3")
-		if _, err := h.Commands.ShownState(t.Context(), bankRoom, 0); err == nil {
+		if _, err := h.admin().ShownState(t.Context(), about(bankRoom)); err == nil {
 			t.Error("a host that has lost its lease shows a stale state")
 		}
 	})
@@ -422,10 +422,10 @@ func TestFirstReadHasLabels(t *testing.T) {
 		a.wantAnswer(1, "label", "1")
 		a.fail("all")
 		b := c.start().open()
-		if d, err := b.Commands.Detail(t.Context(), bankRoom); err != nil || d.Labels["count"] != "1" {
+		if d, err := b.admin().Room(t.Context(), about(bankRoom)); err != nil || d.Labels["count"] != "1" {
 			t.Errorf("the room is %+v, %v", d.RoomInfo, err)
 		}
-		if list := b.ListDurable(t.Context(), api.ListOrder{Most: 10}).Rooms; len(list) != 1 || list[0].Labels["count"] != "1" {
+		if list := listDurable(t, b.Host); len(list) != 1 || list[0].Labels["count"] != "1" {
 			t.Errorf("the list is %+v", list)
 		}
 	})
@@ -436,13 +436,22 @@ func TestListingFollowsABusyJournal(t *testing.T) {
 	for _, behind := range []uint64{1, 3, 2 * maxPendingListings} {
 		var d durableListing
 		for entry := behind + 1; entry < 200; entry++ {
-			d.update(listed{members: int(entry)}, entry, entry-behind)
-			if uint64(d.members) > entry-behind || len(d.pending) > maxPendingListings {
-				t.Fatalf("with entry %d stored it shows entry %d, and %d wait", entry-behind, d.members, len(d.pending))
+			d.update(Listed{Members: int(entry)}, entry, entry-behind)
+			if uint64(d.Members) > entry-behind || len(d.pending) > maxPendingListings {
+				t.Fatalf("with entry %d stored it shows entry %d, and %d wait", entry-behind, d.Members, len(d.pending))
 			}
 		}
-		if uint64(d.members) < 199-2*behind {
-			t.Errorf("%d entries behind, it shows entry %d of 199", behind, d.members)
+		if uint64(d.Members) < 199-2*behind {
+			t.Errorf("%d entries behind, it shows entry %d of 199", behind, d.Members)
 		}
 	}
+}
+
+func listDurable(t *testing.T, h *Host) []api.RoomInfo {
+	t.Helper()
+	list, err := h.admin().LiveRooms(t.Context(), api.ListOrder{Most: 10})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return list.Rooms
 }

@@ -119,8 +119,11 @@ func (m *reminders) free() int {
 	return m.cfg.Background.Allowed(time.Now(), free)
 }
 
+// StartSoon starts a room in the background, unless too many are starting so.
+func (h *Host) StartSoon(id wire.RoomID) { h.reminders.startSoon(id) }
+
 // StartInTurn starts a room in the background as soon as one may. It returns false if none may for a minute.
-func (h retentionHost) StartInTurn(ctx context.Context, id wire.RoomID) bool {
+func (h *Host) StartInTurn(ctx context.Context, id wire.RoomID) bool {
 	ok := h.reminders.awaitTurn(ctx)
 	if ok {
 		h.reminders.startSoon(id)

@@ -239,7 +239,7 @@ func TestTasksOfUndoneCloseAreNotRun(t *testing.T) {
 		}
 		a.crash()
 		b := c.start("b#1")
-		if err := b.Commands.CloseRoom(t.Context(), activate(t, b.Host, "tally/one", wire.ModeJoin, 0).Room, "over"); err != nil {
+		if err := b.admin().CloseWithoutCopy(t.Context(), because(activate(t, b.Host, "tally/one", wire.ModeJoin, 0).Room, "over")); err != nil {
 			t.Fatal(err)
 		}
 		activate(t, b.Host, "tally/one", wire.ModeCreate, 0)
@@ -339,7 +339,7 @@ func TestRoomClosesWhileItsReminderIsTaken(t *testing.T) {
 		p.input(1, "report 1")
 		a.gateways.linkDown(l)
 		<-loading
-		if err := a.Commands.CloseRoom(t.Context(), activate(t, a.Host, "tally/one", wire.ModeJoin, 0).Room, "over"); err != nil {
+		if err := a.admin().CloseWithoutCopy(t.Context(), because(activate(t, a.Host, "tally/one", wire.ModeJoin, 0).Room, "over")); err != nil {
 			t.Error(err)
 		}
 		a.crash()

@@ -117,7 +117,7 @@ type prepared struct {
 	calls *callWatch
 	bytes int // of its checkpoint
 	lost  actor.Losses
-	moved *movedState // see holdMoved
+	moved *MovedState // see holdMoved
 }
 
 // prepare decodes a room's state, without running the room's code.
@@ -172,7 +172,7 @@ func (h *Host) begin(k rooms.Kind, g grant, p prepared, from startState, now tim
 		}
 		return nil, err
 	}
-	if err := h.keepCopy(g, p, from); err != nil {
+	if err := h.beforeStart(g, p, from); err != nil {
 		return nil, err
 	}
 	r = &room{
@@ -190,7 +190,9 @@ func (h *Host) begin(k rooms.Kind, g grant, p prepared, from startState, now tim
 		r.reminded.stale.Store(!g.Created || from.body != nil)
 	}
 	r.suspended = time.Duration(h.heartbeat.slept.Load())
-	r.activation = newActivation(r, from)
+	if from.body != nil || len(from.journal.Entries) > 0 {
+		r.origin, r.restoredAge = OriginRestored, from.age
+	}
 	r.createdBy = from.made.By
 	r.save.Init(h.saves, now, save.Instance{
 		Claim: &r.claim, Room: a, Owner: r, Wake: r.box.wake,

@@ -177,7 +177,7 @@ func TestSavedRooms(t *testing.T) {
 
 		names := func(q api.SavedQuery) (names []string) {
 			t.Helper()
-			page, err := h.Stored.List(t.Context(), q)
+			page, err := h.admin().Saved(t.Context(), q)
 			if err != nil || page.Next != "" {
 				t.Fatal(page, err)
 			}
@@ -199,20 +199,20 @@ func TestSavedRooms(t *testing.T) {
 				t.Errorf("%+v: %q, want %q", tt.q, got, tt.want)
 			}
 		}
-		d, err := h.Stored.Get(t.Context(), "tally/live")
+		d, err := h.admin().SavedRoom(t.Context(), about("tally/live"))
 		if err != nil || !d.Live || d.Host != "a" || len(d.Members) != 1 || !strings.Contains(string(d.State), "hello") {
 			t.Errorf("%+v, %v", d, err)
 		}
-		if _, err := h.Stored.Remove(t.Context(), api.SavedRemoval{Room: "tally/live"}); err == nil || !mem.has("tally/live") {
+		if _, err := h.admin().RemoveSaved(t.Context(), api.SavedRemoval{Room: "tally/live"}); err == nil || !mem.has("tally/live") {
 			t.Errorf("a live room is removed: %v", err)
 		}
 		const yearInMS = 365 * 24 * 3600 * 1000 // as seconds, more than a Duration holds
-		if got, err := h.Stored.Remove(t.Context(), api.SavedRemoval{Kind: "tally", Unused: yearInMS}); err != nil || got.Rooms != 0 {
+		if got, err := h.admin().RemoveSaved(t.Context(), api.SavedRemoval{Kind: "tally", Unused: yearInMS}); err != nil || got.Rooms != 0 {
 			t.Errorf("unused for a thousand years: %+v, %v", got, err)
 		}
 		all := api.SavedRemoval{Kind: "tally", Unused: 600, DryRun: true}
 		for range 2 {
-			got, err := h.Stored.Remove(t.Context(), all)
+			got, err := h.admin().RemoveSaved(t.Context(), all)
 			if err != nil || got.Rooms != 1 || mem.has("tally/old") != all.DryRun {
 				t.Errorf("%+v: %+v, %v", all, got, err)
 			}

@@ -162,7 +162,7 @@ func TestStoredRoomIsClosedOnlyAfterItIsRestored(t *testing.T) {
 			_, err := w.hosts[0].claims.gate.pass()
 			return err != nil
 		})
-		if err := w.hosts[0].Stored.CloseWithoutCopy(w.Context(), ledger, "over"); err != nil {
+		if err := w.hosts[0].admin().CloseStoredWithoutCopy(w.Context(), because(ledger, "over")); err != nil {
 			w.Fatal(err)
 		}
 		time.Sleep(6 * time.Second)
@@ -245,7 +245,7 @@ func TestStoredRoomStaysClosedAfterARollback(t *testing.T) {
 			inRollbackWorld(t, fmt.Sprint(name, ", closed by host ", closer), func(w *rollbackWorld) {
 				before := w.mem.Snapshot()
 				w.visit(w.hosts[1], "first")
-				if err := w.hosts[closer].Stored.CloseWithoutCopy(w.Context(), ledger, "over"); err != nil {
+				if err := w.hosts[closer].admin().CloseStoredWithoutCopy(w.Context(), because(ledger, "over")); err != nil {
 					w.Fatal(err)
 				}
 				lose(w.mem, before)
@@ -263,7 +263,7 @@ func TestRollbackDoesNotRenewATicket(t *testing.T) {
 	inRollbackWorld(t, "failover", func(w *rollbackWorld) {
 		before := w.mem.Snapshot()
 		w.visit(w.hosts[2], "first")
-		if err := w.hosts[2].Stored.CloseWithoutCopy(w.Context(), ledger, "over"); err != nil {
+		if err := w.hosts[2].admin().CloseStoredWithoutCopy(w.Context(), because(ledger, "over")); err != nil {
 			w.Fatal(err)
 		}
 		time.Sleep(time.Second)
@@ -280,7 +280,7 @@ func TestTicketWaitsForRecovery(t *testing.T) {
 	inRollbackWorld(t, "failover", func(w *rollbackWorld) {
 		w.visit(w.hosts[2], "first")
 		before := w.mem.Snapshot()
-		if err := w.hosts[2].Stored.CloseWithoutCopy(w.Context(), ledger, "over"); err != nil {
+		if err := w.hosts[2].admin().CloseStoredWithoutCopy(w.Context(), because(ledger, "over")); err != nil {
 			w.Fatal(err)
 		}
 		time.Sleep(time.Second)
@@ -481,7 +481,7 @@ func TestHeartbeatsContinueAfterARestartInPlace(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		back()
 		time.Sleep(time.Second)
-		if h.Health.stableFor(time.Minute) {
+		if h.Health.StableFor(time.Minute) {
 			t.Error("the rollback was not noticed")
 		}
 	})

@@ -8,7 +8,6 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/save"
@@ -20,21 +19,22 @@ import (
 // a new instance replaces it.
 type room struct {
 	// Constant, or set before the loop runs.
-	host      *Host
-	id        wire.RoomID
-	kind      *rooms.Kind
-	claim     snapshot.Claim // has the instance's epoch and incarnation
-	holder    snapshot.Holder
-	box       *mailbox
-	metrics   *kindMetrics
-	began     time.Time
-	lastUsed  wire.Incarnation // for its mark, in unused_marks.go; 0 if it gets none
-	createdBy directory.NodeID // the node whose matchmaking created it, or ""
-	ctx       context.Context  // done when the instance must end
-	cancel    context.CancelCauseFunc
-	done      chan struct{} // closed when the instance has left the room table
-	arrived   bool          // it migrated here
-	measures  bool          // its code reports custom numbers
+	host        *Host
+	id          wire.RoomID
+	kind        *rooms.Kind
+	claim       snapshot.Claim // has the instance's epoch and incarnation
+	holder      snapshot.Holder
+	box         *mailbox
+	metrics     *kindMetrics
+	began       time.Time
+	lastUsed    wire.Incarnation // for its mark, in unused_marks.go; 0 if it gets none
+	createdBy   directory.NodeID // the node whose matchmaking created it, or ""
+	ctx         context.Context  // done when the instance must end
+	cancel      context.CancelCauseFunc
+	done        chan struct{} // closed when the instance has left the room table
+	restoredAge time.Duration // see Started.Age
+	origin      Origin
+	measures    bool // its code reports custom numbers
 
 	// Owned by the room's loop. The comments name the file that handles each field.
 	usage      usage       // unused.go
@@ -59,12 +59,11 @@ type room struct {
 	rev        uint64              // revision of the listing for matchmaking
 
 	// Read by other goroutines.
-	claimed    claimState  // claim_state.go
-	moving     atomic.Bool // a migration has been requested
-	checked    atomic.Bool // a check whether it was superseded is in flight
-	status     status
-	calls      *callWatch
-	activation *api.Activation // guarded by roomTable.history
+	claimed claimState  // claim_state.go
+	moving  atomic.Bool // a migration has been requested
+	checked atomic.Bool // a check whether it was superseded is in flight
+	status  status
+	calls   *callWatch
 }
 
 // intake holds the events that the loop has taken from the mailbox, and the pending resend requests.

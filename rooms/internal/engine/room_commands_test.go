@@ -30,14 +30,14 @@ func TestOperatorsActsAreDurableWhenTheyAreAnswered(t *testing.T) {
 				ann.moves(1, 3)
 				ann.waitAck(t, 3, 3)
 
-				d, err := a.Commands.Detail(t.Context(), room)
+				d, err := a.admin().Room(t.Context(), about(room))
 				if err != nil || len(d.Roll) != 2 || d.Roll[0].ID != 100 || d.Roll[0].Applied != 3 || !d.Roll[0].Connected || d.Inputs != 3 || d.Members != 2 {
 					t.Fatalf("detail %+v, %v", d, err)
 				}
-				if _, err := a.Commands.command(t.Context(), room, &roomCommand{do: commandKick, member: 999}); wire.CodeOf(err).Code != wire.CodeBadRequest {
+				if err := a.admin().Kick(t.Context(), aboutMember(room, 999, "")); wire.CodeOf(err).Code != wire.CodeBadRequest {
 					t.Errorf("kick of nobody: %v", err)
 				}
-				if _, err := a.Commands.command(t.Context(), room, &roomCommand{do: commandKick, member: 100, reason: "out"}); err != nil {
+				if err := a.admin().Kick(t.Context(), aboutMember(room, 100, "out")); err != nil {
 					t.Fatal(err)
 				}
 				a.store.fail(errDown) // from here on nothing is saved
@@ -58,17 +58,17 @@ func TestOperatorsActsAreDurableWhenTheyAreAnswered(t *testing.T) {
 				if got := bob2.attach(t, peer.WhyReattach, bobs.at); got.kind != peer.KindAttached {
 					t.Errorf("one who was not: %v", got)
 				}
-				if h := b.table.history.of(room); len(h) != 1 || h[0].How != "restored" || !h[0].Ended.IsZero() || h[0].Epoch <= first.at.Epoch {
+				if h, _ := b.admin().History(t.Context(), about(room)); len(h) != 1 || h[0].How != "restored" || !h[0].Ended.IsZero() || h[0].Epoch <= first.at.Epoch {
 					t.Errorf("history at b: %+v", h)
 				}
-				if _, err := b.Commands.command(t.Context(), room, &roomCommand{do: commandClose, reason: "that's all"}); err != nil {
+				if err := b.admin().CloseWithoutCopy(t.Context(), because(room, "that's all")); err != nil {
 					t.Fatal(err)
 				}
 				g2.wait(t, "bob hears of the end", func(m heard) bool {
 					return m.kind == peer.KindGone && m.code == wire.CodeRoomClosed && m.text == "that's all"
 				})
 				wantCode(t, b.Host, room, wire.ModeJoin, wire.CodeNoRoom)
-				if h := b.table.history.of(room); len(h) != 1 || h[0].Why != "closed" || h[0].Ended.IsZero() {
+				if h, _ := b.admin().History(t.Context(), about(room)); len(h) != 1 || h[0].Why != "closed" || h[0].Ended.IsZero() {
 					t.Errorf("history at b: %+v", h)
 				}
 			})
@@ -104,7 +104,7 @@ func TestUsersAreExpelledFromAllRooms(t *testing.T) {
 				attach(room, "ann", wire.MemberID(200+i))
 			}
 		}
-		from, err := a.Commands.Expel(t.Context(), map[string]string{"ann": "out", "carl": "out", "": "nobody"})
+		from, err := a.admin().Expel(t.Context(), map[string]string{"ann": "out", "carl": "out", "": "nobody"})
 		if err != nil || !slices.Equal(from, []wire.RoomID{all[0], all[2]}) {
 			t.Errorf("expelled from %v, %v", from, err)
 		}
@@ -112,21 +112,21 @@ func TestUsersAreExpelledFromAllRooms(t *testing.T) {
 			g.wait(t, "ann hears of it", func(m heard) bool { return m.kind == peer.KindLeft && m.who.Member == id && m.text == "out" })
 		}
 		for _, room := range all {
-			if d, err := a.Commands.Detail(t.Context(), room); err != nil || len(d.Roll) != 1 || d.Roll[0].User != "bob" {
+			if d, err := a.admin().Room(t.Context(), about(room)); err != nil || len(d.Roll) != 1 || d.Roll[0].User != "bob" {
 				t.Errorf("left in %s: %+v, %v", room, d.Roll, err)
 			}
 		}
 		handle++
 		attach(all[0], "dora", 400)
-		if from, err := a.Commands.Expel(t.Context(), map[string]string{"home of dora": "out"}); err != nil || !slices.Equal(from, all[:1]) {
+		if from, err := a.admin().Expel(t.Context(), map[string]string{"home of dora": "out"}); err != nil || !slices.Equal(from, all[:1]) {
 			t.Errorf("an address is expelled from %v, %v", from, err)
 		}
 		ending := a.table.find(all[1])
 		ending.claimed.state.Store(uint32(claim.Ended))
-		if _, err := a.Commands.Expel(t.Context(), map[string]string{"ann": "out"}); err != nil {
+		if _, err := a.admin().Expel(t.Context(), map[string]string{"ann": "out"}); err != nil {
 			t.Errorf("while a room of others ends: %v", err)
 		}
-		if _, err := a.Commands.Expel(t.Context(), map[string]string{"bob": "out"}); err == nil {
+		if _, err := a.admin().Expel(t.Context(), map[string]string{"bob": "out"}); err == nil {
 			t.Error("a room may have taken the user elsewhere, and nobody is told")
 		}
 		ending.claimed.state.Store(uint32(claim.Held))
@@ -140,11 +140,11 @@ func TestUsersAreExpelledFromAllRooms(t *testing.T) {
 func TestActsOnFleetingRoomsAndOnNone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := start(t, newMemStore(), "a#1", fleetingKind())
-		if _, err := h.Commands.command(t.Context(), "fleeting/none", &roomCommand{do: commandClose}); wire.CodeOf(err).Code != wire.CodeNoRoom {
+		if err := h.admin().CloseWithoutCopy(t.Context(), about("fleeting/none")); wire.CodeOf(err).Code != wire.CodeNoRoom {
 			t.Errorf("close of no room: %v", err)
 		}
 		activate(t, h.Host, "fleeting/one", wire.ModeCreate, 0)
-		if _, err := h.Commands.command(t.Context(), "fleeting/one", &roomCommand{do: commandClose, reason: "done"}); err != nil {
+		if err := h.admin().CloseWithoutCopy(t.Context(), because("fleeting/one", "done")); err != nil {
 			t.Errorf("close: %v", err)
 		}
 	})

@@ -23,7 +23,7 @@ func TestShownStateForOperators(t *testing.T) {
 		ann.moves(1, 2)
 		ann.waitAck(t, 2, 2)
 		for member, last := range map[wire.MemberID]bool{0: false, 100: true} {
-			shown, err := a.Commands.ShownState(t.Context(), room, member)
+			shown, err := a.admin().ShownState(t.Context(), aboutMember(room, member, ""))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -43,7 +43,7 @@ func TestShownStateForOperators(t *testing.T) {
 				t.Errorf("the fields take %v of what the room sent", sum)
 			}
 		}
-		if a, err := a.Commands.ShownState(t.Context(), room, 999); wire.CodeOf(err).Code != wire.CodeBadRequest || !reflect.ValueOf(a).IsZero() {
+		if a, err := a.admin().ShownState(t.Context(), aboutMember(room, 999, "")); wire.CodeOf(err).Code != wire.CodeBadRequest || !reflect.ValueOf(a).IsZero() {
 			t.Errorf("a member that isn't there: %v", err)
 		}
 	})

@@ -35,7 +35,7 @@ func scanTable(t *testing.T, h *Host, text string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err := h.Scan(t.Context(), q)
+	p, err := h.admin().Query(t.Context(), q)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,7 +67,7 @@ func TestScanSeesWhatRoomsPublish(t *testing.T) {
 				t.Errorf("%s: %s", room, got)
 			}
 		}
-		if reports, leftOff := h.Reports(1); len(reports) != 1 || reports[0].Room != "measured/one" || reports[0].Members != 1 || leftOff != 2 {
+		if reports, leftOff := h.admin().Reports(1); len(reports) != 1 || reports[0].Room != "measured/one" || reports[0].Members != 1 || leftOff != 2 {
 			t.Errorf("reports: %+v, and %d more", reports, leftOff)
 		}
 		until(t, "the clock ticks", func() bool {
@@ -76,12 +76,12 @@ func TestScanSeesWhatRoomsPublish(t *testing.T) {
 		if got := g.messages(7); !slices.Equal(got, numbered(1, 5)) {
 			t.Errorf("messages: %q", got)
 		}
-		if info := h.List(); info[0].Labels != nil {
+		if info := h.admin().List(); info[0].Labels != nil {
 			t.Errorf("labels: %v", info[0].Labels)
 		}
 		r := h.table.find("measured/one")
-		until(t, "the room is clean: measuring makes no changes", func() bool { return r.info(time.Now()).Unsaved == 0 })
-		if saves := r.info(time.Now()).Saves; saves > 8 { // a checkpoint for each measure would be no end
+		until(t, "the room is clean: measuring makes no changes", func() bool { return statusOf(r).Unsaved == 0 })
+		if saves := statusOf(r).Saves; saves > 8 { // a checkpoint for each measure would be no end
 			t.Errorf("%d checkpoints", saves)
 		}
 	})

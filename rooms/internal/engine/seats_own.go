@@ -66,7 +66,7 @@ func (h *Host) SeatsOf(ctx context.Context, kind, user string, member wire.Membe
 		if r.kind.Name != kind || r.hasEnded() || (user == "" && !r.hasMember(member)) {
 			continue
 		}
-		for _, m := range r.members() {
+		for _, m := range (Instance{r}).Members() {
 			if m.Member == member || (user != "" && m.User() == user) {
 				seats = append(seats, directory.Seat{Room: r.id, Labels: r.want().Labels, Member: m.Member, Held: m.IsAway()})
 			}
@@ -120,7 +120,7 @@ func (h *Host) AwayUsers(kind, pool string, yield func(user string) bool) {
 		if r.kind.Name != kind || r.want().Labels[wire.PoolLabel] != pool {
 			continue
 		}
-		for _, m := range r.members() {
+		for _, m := range (Instance{r}).Members() {
 			if m.IsAway() && m.User() != "" && !yield(m.User()) {
 				return
 			}

@@ -50,7 +50,7 @@ func TestJoinInputAcks(t *testing.T) {
 				t.Errorf("ack %+v", m.ack)
 			}
 		}
-		info := h.List()
+		info := h.admin().List()
 		if len(info) != 1 || info[0].Room != "tally/one" || info[0].Members != 1 || info[0].Connected != 1 || info[0].Epoch != loc.Epoch {
 			t.Errorf("list: %+v", info)
 		}
@@ -78,7 +78,7 @@ func TestResumeThroughAnotherGateway(t *testing.T) {
 		p.moves(1, 3)
 		p.waitAck(t, 3, 0)
 		g1.link.Close(nil)
-		until(t, "member is dropped", func() bool { return h.List()[0].Connected == 1 })
+		until(t, "member is dropped", func() bool { return h.admin().List()[0].Connected == 1 })
 		other.input(1, "meanwhile")
 		other.waitAck(t, 1, 0)
 
@@ -182,12 +182,12 @@ func TestReleaseDropsItsMembers(t *testing.T) {
 		p := newPlayer(l, l.ear, "tally/one", 7, 1)
 		first := p.attach(t, peer.WhyJoin, wire.Attach{})
 		l.send(peer.KindRelease, peer.AppendRelease(nil, 7))
-		until(t, "member is dropped", func() bool { return h.List()[0].Connected == 0 })
+		until(t, "member is dropped", func() bool { return h.admin().List()[0].Connected == 0 })
 		if a := p.attach(t, peer.WhyReattach, first.at); a.kind != peer.KindAttached {
 			t.Errorf("attach after release: %v", a)
 		}
 		l.send(peer.KindDetach, peer.AppendDetach(nil, p.who))
-		until(t, "member is detached", func() bool { return h.List()[0].Connected == 0 })
+		until(t, "member is detached", func() bool { return h.admin().List()[0].Connected == 0 })
 		h.gateways.linkDown(l)
 	})
 }
@@ -212,7 +212,7 @@ func TestFullLinkIsBroken(t *testing.T) {
 			t.Fatal("link stands although a message was lost on it")
 		}
 		h.gateways.linkDown(slow)
-		until(t, "its member is dropped", func() bool { return h.List()[0].Connected == 1 })
+		until(t, "its member is dropped", func() bool { return h.admin().List()[0].Connected == 1 })
 		if got := good.messages(8); !slices.Equal(got, numbered(1, 5)) {
 			t.Errorf("the other gateway heard %q", got)
 		}

@@ -125,7 +125,7 @@ func TestInputMeetsARoomThatFallsAsleep(t *testing.T) {
 			time.Sleep(sleepAfter + untilWholeSecond(time.Now()))
 			l.forget()
 			p.moves(n, n)
-			h.Players(func(string) bool { return true }, 1)
+			h.admin().Players(func(string) bool { return true }, 1)
 			synctest.Wait()
 			if got := l.messages(7); !slices.Equal(got, []string{fmt.Sprint("move ", n)}) {
 				t.Fatalf("input %d brought %q", n, got)
@@ -221,12 +221,12 @@ func TestOperatorsFindMembersOfASleepingRoom(t *testing.T) {
 		l, p, _ := joined(t, h, "tally/one")
 		anybody := func(string) bool { return true }
 		fallAsleep(t, h)
-		if got := h.Players(anybody, 10); len(got) != 1 || got[0].Member != 100 || !got[0].Connected {
+		if got := h.admin().Players(anybody, 10); len(got) != 1 || got[0].Member != 100 || !got[0].Connected {
 			t.Errorf("members: %+v", got)
 		}
 		l.send(peer.KindDetach, peer.AppendDetach(nil, p.who))
 		fallAsleep(t, h)
-		if got := h.Players(anybody, 10); len(got) != 1 || got[0].Connected || got[0].Away != 3*sleepAfter.Seconds() {
+		if got := h.admin().Players(anybody, 10); len(got) != 1 || got[0].Connected || got[0].Away != 3*sleepAfter.Seconds() {
 			t.Errorf("members after a drop: %+v", got)
 		}
 		time.Sleep(h.kinds["tally"].Grace)

@@ -1,16 +1,13 @@
 package engine
 
 import (
-	"cmp"
 	"context"
 	"math"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/base/sys/timer"
-	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/actor/share"
 )
@@ -31,7 +28,7 @@ type status struct {
 	refused   bool           // its checkpoint was rejected
 	tasks     int32          // awaiting a result
 	bytes     int            // of its last checkpoint, uncompressed
-	messages  *messageStatus // nil unless it uses any
+	messages  *MessageStatus // nil unless it uses any
 
 	inputs, ticks, skipped uint64 // of this instance
 	late                   windowMax
@@ -49,7 +46,7 @@ func (r *room) publish() {
 		r.stats.skipped = n
 	}
 	r.countShown()
-	r.host.Supervisor.Troubles.note(r)
+	r.host.cfg.hooks.AfterStep(Loop{Instance{r}})
 	r.publishMembers()
 	listing, connected := r.actor.Listing(), int32(r.actor.Connected())
 	s := &r.status
@@ -91,7 +88,7 @@ func (r *room) withoutUnstoredLocked(l actor.Listing) actor.Listing {
 	}
 	d := r.status.durable
 	d.update(listedOf(l, r.actor.Connected()), r.actor.Depends(), r.save.Released())
-	l.Labels, l.Open = d.labels, d.open && l.Open
+	l.Labels, l.Open = d.Labels, d.Open && l.Open
 	return l
 }
 
@@ -103,62 +100,11 @@ func (s *status) clear(t *roomTable) {
 	s.listing = actor.Listing{}
 }
 
-// List describes the live rooms, sorted by ID.
-func (h *Host) List() []api.RoomInfo {
-	now := time.Now()
-	var list []api.RoomInfo
-	for _, r := range h.table.all() {
-		list = append(list, r.info(now))
-	}
-	slices.SortFunc(list, func(a, b api.RoomInfo) int {
-		if a.Room < b.Room {
-			return -1
-		}
-		return 1
-	})
-	return list
-}
-
-// Reports describes the first live rooms by name, and counts the others.
-func (h *Host) Reports(most int) (reports []api.RoomReport, leftOff int) {
-	all := h.table.all()
-	byName := first[*room]{most: most, compare: func(a, b *room) int { return cmp.Compare(a.id, b.id) }}
-	for _, r := range all {
-		byName.add(r)
-	}
-	chosen, _ := byName.sorted()
-	now := time.Now()
-	for _, r := range chosen {
-		i := r.info(now)
-		reports = append(reports, api.RoomReport{
-			Room: string(i.Room), Host: i.Host.Name(), Epoch: uint64(i.Epoch), Incarnation: uint64(i.Incarnation),
-			Members: i.Members, Max: i.Max, Connected: i.Connected, Labels: i.Labels, Cost: r.cost(now),
-		})
-	}
-	return reports, len(all) - len(chosen)
-}
-
 // want returns the room's placement requirements.
 func (r *room) want() directory.Want {
 	r.status.mu.Lock()
 	defer r.status.mu.Unlock()
 	return directory.Want{Room: r.id, Labels: r.status.listing.Labels}
-}
-
-func (r *room) info(now time.Time) api.RoomInfo {
-	s := &r.status
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	i := api.RoomInfo{
-		Room: r.id, Host: r.host.cfg.Node, Epoch: r.claim.Epoch, Incarnation: r.claim.Incarnation,
-		Members: s.listing.Members, Max: cmp.Or(s.listing.Max, r.kind.MaxMembers), Connected: int(s.connected), Spectators: int(s.watching),
-		Open: s.listing.Open, Lasting: s.lasting, Labels: s.listing.Labels,
-		Age: now.Sub(r.began).Seconds(), Saves: s.saves,
-	}
-	if !s.changed.IsZero() {
-		i.Unsaved = now.Sub(s.changed).Seconds()
-	}
-	return i
 }
 
 // Rooms counts the live rooms. It implements directory.Host.

@@ -153,8 +153,8 @@ func (s *StoreHealth) trusts(id wire.RoomID) bool {
 	return !s.unavailableFor(id) && s.unchangedFor(remindAhead)
 }
 
-// stableFor reports whether the store has served this host without a failure or data loss for the given time.
-func (s *StoreHealth) stableFor(least time.Duration) bool {
+// StableFor reports whether the store has served this host without a failure or data loss for the given time.
+func (s *StoreHealth) StableFor(least time.Duration) bool {
 	return !s.unavailable() && s.unchangedFor(least)
 }
 
@@ -174,6 +174,12 @@ func (s *StoreHealth) CheckMoves() error {
 
 // Leased reports whether the host holds a lease in the store.
 func (s *StoreHealth) Leased() bool { return s.lease.Granted() }
+
+// LeaseValid reports whether the host may act as the holder of its lease now.
+func (s *StoreHealth) LeaseValid() bool { return s.lease.Valid() }
+
+// Usable reports whether all of the store is reachable, and is the store that most hosts use.
+func (s *StoreHealth) Usable() bool { return !s.unavailable() && !s.split.InMinority() }
 
 // noLease returns the error of a host without a lease, with the store's own error if there is one.
 func (s *StoreHealth) noLease() error {

@@ -38,10 +38,11 @@ func TestBrokenRoomIsSetAsideAndPutBack(t *testing.T) {
 				if all := b.Supervisor.BrokenRooms(10); len(all) != 1 || all[0].Room != room || all[0].Cause == "" {
 					t.Errorf("broken rooms: %+v", all)
 				}
-				kept, err := c.Stored.SetAside(t.Context(), room, "why not")
+				aside, err := c.admin().SetAside(t.Context(), because(room, "why not"))
 				if err != nil {
 					t.Fatal(err)
 				}
+				kept := wire.RoomID(aside.As)
 				if all := b.Supervisor.BrokenRooms(10); len(all) != 0 {
 					t.Errorf("still broken: %+v", all)
 				}
@@ -51,19 +52,19 @@ func TestBrokenRoomIsSetAsideAndPutBack(t *testing.T) {
 					t.Error("the room did not begin anew")
 				}
 				b.stop()
-				if _, err := c.Stored.PutBack(t.Context(), kept); wire.CodeOf(err).Code != wire.CodeRoomExists {
+				if _, err := c.admin().PutBack(t.Context(), about(kept)); wire.CodeOf(err).Code != wire.CodeRoomExists {
 					t.Errorf("put back in place of a room: %v", err)
 				}
-				if err := c.Stored.CloseWithoutCopy(t.Context(), room, "why not"); err != nil {
+				if err := c.admin().CloseStoredWithoutCopy(t.Context(), because(room, "why not")); err != nil {
 					t.Fatal(err)
 				}
-				if back, err := c.Stored.PutBack(t.Context(), kept); err != nil || back != room {
-					t.Fatalf("put back: %s, %v", back, err)
+				if back, err := c.admin().PutBack(t.Context(), about(kept)); err != nil || back.Room != string(room) {
+					t.Fatalf("put back: %+v, %v", back, err)
 				}
 				d := host("d#1", newer)
 				activate(t, d.Host, room, wire.ModeJoin, 0)
-				if roll, err := d.Commands.command(t.Context(), room, &roomCommand{do: commandDescribe}); err != nil || len(roll) != 1 || roll[0].Applied != 3 {
-					t.Errorf("members: %+v, %v", roll, err)
+				if got, err := d.admin().Room(t.Context(), about(room)); err != nil || len(got.Roll) != 1 || got.Roll[0].Applied != 3 {
+					t.Errorf("members: %+v, %v", got.Roll, err)
 				}
 				l := newPipe(d.Host)
 				q := newPlayer(l, l.ear, room, 9, 300)
@@ -91,13 +92,13 @@ func TestClosingABrokenRoomLiftsItsQuarantine(t *testing.T) {
 		broken = false
 		wantCode(t, h.Host, "tally/d", wire.ModeJoinOrCreate, wire.CodeKindUnavailable)
 		for _, id := range all {
-			if err := h.Stored.CloseWithoutCopy(t.Context(), id, "why not"); err != nil {
+			if err := h.admin().CloseStoredWithoutCopy(t.Context(), because(id, "why not")); err != nil {
 				t.Fatal(err)
 			}
 		}
 		activate(t, h.Host, "tally/d", wire.ModeJoinOrCreate, 0)
 		activate(t, h.Host, "tally/a", wire.ModeJoinOrCreate, 0)
-		if err := h.Stored.CloseWithoutCopy(t.Context(), "tally/none", "why not"); wire.CodeOf(err).Code != wire.CodeNoRoom {
+		if err := h.admin().CloseStoredWithoutCopy(t.Context(), because("tally/none", "why not")); wire.CodeOf(err).Code != wire.CodeNoRoom {
 			t.Errorf("close of no room: %v", err)
 		}
 	})
@@ -121,7 +122,7 @@ func TestIdleInstanceStopsAfterItsRoomIsClosedInTheStore(t *testing.T) {
 				if a.Rooms() != 1 {
 					t.Fatal("the room has stopped although its claim is valid")
 				}
-				if err := b.Stored.CloseWithoutCopy(t.Context(), room, ""); err != nil {
+				if err := b.admin().CloseStoredWithoutCopy(t.Context(), because(room, "")); err != nil {
 					t.Fatal(err)
 				}
 				time.Sleep(auditInterval + time.Second)

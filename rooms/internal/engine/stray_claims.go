@@ -53,7 +53,7 @@ func (s *strayClaims) failed(id wire.RoomID, err error) {
 func (s *strayClaims) run(ctx context.Context) error {
 	for retry.Sleep(ctx, strayAge/2) {
 		for id, failed := range s.due() {
-			if ctx.Err() != nil || !s.health.stableFor(strayAge) {
+			if ctx.Err() != nil || !s.health.StableFor(strayAge) {
 				break
 			}
 			if s.release(ctx, id) {

@@ -29,7 +29,6 @@ type roomTable struct {
 	unsaved  sync.WaitGroup // rooms that have not finished their final save
 	released chan struct{}  // closed at shutdown, when rooms may redirect their gateways
 
-	history   activations
 	takeovers takeovers
 	names     nameIndex
 	holding   holdingRooms

@@ -44,10 +44,3 @@ func (m *taskMetrics) ran(name taskName, o task.Outcome, began time.Time) {
 	m.runs.WithLabelValues(name.kind, name.task, result).Inc()
 	m.took.WithLabelValues(name.kind).Observe(time.Since(began).Seconds())
 }
-
-// waitingTasks counts the room's tasks without a result.
-func (s *status) waitingTasks() int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return int(s.tasks)
-}

@@ -141,7 +141,7 @@ func TestTaskEndsWhileItsRoomCloses(t *testing.T) {
 		until(t, "the task runs", func() bool { return runs.Load() == 1 })
 		resume := h.store.hang()
 		closed := make(chan error, 1)
-		go func() { closed <- h.Commands.CloseRoom(t.Context(), "tally/one", "over") }()
+		go func() { closed <- h.admin().CloseWithoutCopy(t.Context(), because("tally/one", "over")) }()
 		synctest.Wait()
 		close(finish)
 		synctest.Wait()

@@ -43,7 +43,7 @@ type seatCall struct {
 // sendTransfer requests seats in a room. It creates the room if necessary, unless that has responded before.
 func (h *Host) sendTransfer(ctx context.Context, from wire.RoomID, o transfer.SeatRequest) (a transfer.SeatResponse, err error) {
 	if h.cfg.Locate == nil {
-		return a, errors.New("host has no directory")
+		return a, ErrNoDirectory
 	}
 	if _, perUser := h.cfg.kindInfo(o.Room.Kind()); perUser && !o.ForOwner && !o.Joined && o.Incarnation == 0 {
 		return a, actor.ErrStrangers
@@ -115,15 +115,17 @@ func (h *Host) expectMembers(ctx context.Context, g *seatCall) (transfer.SeatRes
 	if v := compat.CheckAll(g.payloads(), h.builds.Check); v.Action == compat.Hold {
 		return transfer.SeatResponse{}, refusalOf(v)
 	}
-	if _, err := h.table.find(g.Room).give(ctx, &roomCommand{do: commandExpect, seats: g}); err != nil {
+	if err := h.table.find(g.Room).give(ctx, &roomCommand{work: g}); err != nil {
 		return transfer.SeatResponse{}, err // the room may still write to g
 	}
 	return g.answer, nil
 }
 
-// expect is called by the room's loop.
-func (g *seatCall) expect(now time.Time, a *actor.Room, kept *commit.Promise) (err error) {
+// run is called by the room's loop.
+func (g *seatCall) run(now time.Time, r *room) (_ Await, err error) {
+	r.usage = used
 	o := transfer.SeatRequest{ID: g.ID, Incarnation: g.Incarnation, Hold: g.Hold, Renew: g.Renew, Joined: g.Joined, Members: g.List, Author: g.Author}
-	g.answer, *kept, err = a.ReserveSeats(now, g.From, o)
-	return err
+	var kept commit.Promise
+	g.answer, kept, err = r.actor.ReserveSeats(now, g.From, o)
+	return Durable(kept), err
 }

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"errors"
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
@@ -16,7 +15,7 @@ import (
 func (h *Host) findTarget(ctx context.Context, q transfer.TargetRequest) (at directory.Location, err error) {
 	cfg := &h.cfg
 	if cfg.Locate == nil {
-		return at, errors.New("host has no directory")
+		return at, ErrNoDirectory
 	}
 	if _, perUser := cfg.kindInfo(q.Room.Kind()); perUser && !q.ForOwner() {
 		return at, actor.ErrStrangers

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -116,7 +115,7 @@ func forFerryClusters(t *testing.T, test func(*testing.T, *ferryCluster)) {
 func (c *ferryCluster) wantMembers(room wire.RoomID, want int) {
 	c.t.Helper()
 	activate(c.t, c.host.Host, room, wire.ModeJoin, 0)
-	if d, err := c.host.Commands.Detail(c.t.Context(), room); err != nil || len(d.Roll) != want {
+	if d, err := c.host.admin().Room(c.t.Context(), about(room)); err != nil || len(d.Roll) != want {
 		c.t.Errorf("%s has the members %+v, %v; want %d", room, d.Roll, err, want)
 	}
 }
@@ -149,20 +148,20 @@ func TestOperatorLearnsThatAMemberInTransitWasNotKicked(t *testing.T) {
 	forFerryClusters(t, func(t *testing.T, c *ferryCluster) {
 		c.unreachable.Store(true)
 		c.tell("tally/a", "b")
-		d, err := c.host.Commands.Detail(t.Context(), "tally/a")
+		d, err := c.host.admin().Room(t.Context(), about("tally/a"))
 		if err != nil || len(d.Roll) != 1 {
 			t.Fatal(d.Roll, err)
 		}
 		id, ban := d.Roll[0].ID, map[string]string{d.Roll[0].User: "banned"}
-		if err := c.host.Commands.Kick(t.Context(), "tally/a", id, "out"); !errors.Is(err, errInTransit) {
+		if err := c.host.admin().Kick(t.Context(), aboutMember("tally/a", id, "out")); !isInTransit(err) {
 			t.Errorf("Kick: %v", err)
 		}
-		if from, err := c.host.Commands.Expel(t.Context(), ban); len(from) > 0 || !errors.Is(err, errInTransit) {
+		if from, err := c.host.admin().Expel(t.Context(), ban); len(from) > 0 || !isInTransit(err) {
 			t.Errorf("Expel: %v, %v", from, err)
 		}
 		c.unreachable.Store(false)
 		time.Sleep(10 * time.Second)
-		if from, err := c.host.Commands.Expel(t.Context(), ban); !slices.Equal(from, []wire.RoomID{"tally/b"}) || err != nil {
+		if from, err := c.host.admin().Expel(t.Context(), ban); !slices.Equal(from, []wire.RoomID{"tally/b"}) || err != nil {
 			t.Errorf("Expel after the transfer: %v, %v", from, err)
 		}
 	})
@@ -296,4 +295,9 @@ func TestTransfersNeedTheExtendedFormat(t *testing.T) {
 		c.settle()
 		want("afterwards", 1, "tally/a", "tally/b")
 	})
+}
+
+// isInTransit reports whether a kick was refused because of a transfer.
+func isInTransit(err error) bool {
+	return err != nil && wire.CodeOf(err).Code == wire.CodeBusy && strings.Contains(err.Error(), "being transferred")
 }

@@ -55,6 +55,9 @@ func newVersions(cfg *Config, kinds map[string]*rooms.Kind, table *roomTable) (*
 	return v, nil
 }
 
+// Kinds returns all kinds that the program serves, with their defaults. The caller must not modify them.
+func (v *Versions) Kinds() map[string]*rooms.Kind { return v.kinds }
+
 // perUser reports whether the program serves a PerUser kind of that name.
 func (v *Versions) perUser(kind string) bool { return v.kinds[kind] != nil && v.kinds[kind].PerUser }
 

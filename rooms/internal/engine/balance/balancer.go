@@ -23,7 +23,6 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/base/sys/retry"
-	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms/internal/engine/migration"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -36,7 +35,7 @@ const (
 	maxListed     = 100              // planned migrations in a status
 )
 
-// Reasons why rebalancing ended, as reported in api.BalanceStatus.Ended.
+// Reasons why rebalancing ended, as reported in Status.Ended.
 const (
 	EndedBalanced = "load is close to the mean, or no remaining room fits elsewhere"
 	EndedDraining = "host is draining"
@@ -111,12 +110,12 @@ func (b *Balancer) Run(ctx context.Context) error {
 func nextCheck() time.Duration { return checkInterval*4/5 + rand.N(checkInterval*2/5) }
 
 // Start rebalances in the background until the host's load is close to the mean. It returns the initial plan.
-func (b *Balancer) Start(o Options) (api.BalanceStatus, error) {
+func (b *Balancer) Start(o Options) (Status, error) {
 	switch {
 	case b.cfg.Peers == nil:
-		return api.BalanceStatus{}, wire.Refuse(wire.CodeUnavailable, "host is not part of a cluster")
+		return Status{}, wire.Refuse(wire.CodeUnavailable, "host is not part of a cluster")
 	case !b.allowed():
-		return api.BalanceStatus{}, wire.Refuse(wire.CodeUnavailable,
+		return Status{}, wire.Refuse(wire.CodeUnavailable,
 			"cannot rebalance during a drain, a handover or a store outage")
 	}
 	if o.Rate <= 0 {
@@ -135,19 +134,39 @@ func (b *Balancer) Start(o Options) (api.BalanceStatus, error) {
 	case b.wake <- struct{}{}:
 	default:
 	}
-	s.State, s.Moved, s.Failures, s.Pause, s.Ended = api.BalanceRunning, 0, 0, api.Pauses{}, ""
+	s.Running, s.Moved, s.Failures, s.Pause, s.Ended = true, 0, 0, migration.Percentiles{}, ""
 	return s, nil
 }
 
 // Stop ends rebalancing after the migration in flight. With Config.Auto it starts again if a large imbalance persists.
-func (b *Balancer) Stop() api.BalanceStatus {
+func (b *Balancer) Stop() Status {
 	b.end(EndedStopped)
 	return b.Status()
 }
 
+// Status compares the host's load with that of the others, and describes its current or last rebalancing.
+type Status struct {
+	Running    bool
+	Load, Mean int // as in directory.Load.Score; the mean is that of the hosts that serve its kinds
+	Hosts      int
+
+	Moved, Failures int
+	Pause           migration.Percentiles
+	Ended           string // why the last rebalancing has ended
+
+	Moves    []PlannedMove // the first of the migrations that it would start now
+	MovesAll int
+}
+
+// PlannedMove is a migration that rebalancing would perform.
+type PlannedMove struct {
+	Room wire.RoomID
+	To   string // the host's name
+}
+
 // Status reports the host's load compared with the mean, the migrations that it would make, and those that it made.
-func (b *Balancer) Status() api.BalanceStatus {
-	s := api.BalanceStatus{Host: string(b.cfg.Node), State: api.BalanceIdle, Policy: b.cfg.Auto, Moves: []api.PlannedMove{}}
+func (b *Balancer) Status() Status {
+	var s Status
 	if b.cfg.Peers != nil {
 		v := b.view()
 		s.Load, s.Mean, s.Hosts = v.load, v.mean, v.hosts
@@ -157,14 +176,12 @@ func (b *Balancer) Status() api.BalanceStatus {
 		}
 		s.MovesAll = len(plan)
 		for _, m := range plan[:min(len(plan), maxListed)] {
-			s.Moves = append(s.Moves, api.PlannedMove{Room: m.Room, To: m.to.ID.Name()})
+			s.Moves = append(s.Moves, PlannedMove{Room: m.Room, To: m.to.ID.Name()})
 		}
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.running {
-		s.State = api.BalanceRunning
-	}
+	s.Running = b.running
 	s.Moved, s.Failures, s.Pause, s.Ended = b.moved, b.failures, b.pauses.Summary(), b.ended
 	return s
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms/internal/engine/migration"
 	"github.com/limpet-games/limpet/rooms/internal/engine/migration/migrationtest"
 	"github.com/limpet-games/limpet/wire"
@@ -108,7 +107,7 @@ func TestStoreOutageEndsRebalancing(t *testing.T) {
 	}
 	h.Down.Store(true)
 	b.round(t.Context())
-	if _, err := b.Start(Options{}); err == nil || b.Status().State != api.BalanceIdle || len(h.Rooms()) != 20 {
+	if _, err := b.Start(Options{}); err == nil || b.Status().Running || len(h.Rooms()) != 20 {
 		t.Errorf("%v: %+v", err, b.Status())
 	}
 }

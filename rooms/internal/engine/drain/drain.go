@@ -11,7 +11,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/base/cluster/history"
-	"github.com/limpet-games/limpet/internal/ops/api"
+	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/rooms/internal/engine/migration"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -98,14 +98,14 @@ var errAlreadyDraining = wire.Refuse(wire.CodeBusy, "host is already draining")
 
 // Start takes the host out of placement and migrates its rooms in the background. It fails if the plan, which it
 // returns, has no target for some room. Status reports the progress.
-func (d *Drainer) Start(ctx context.Context, opts Options) (api.Plan, error) {
+func (d *Drainer) Start(ctx context.Context, opts Options) (Plan, error) {
 	plan, err := d.Plan(ctx)
 	if err != nil {
 		return plan, err
 	}
 	if !plan.Fits {
 		return plan, wire.Refuse(wire.CodeUnavailable, fmt.Sprintf("%s: no target for %d of %d rooms",
-			api.NoPlace, len(plan.Unplaced), plan.Rooms))
+			reason.TextNoPlace, len(plan.Unplaced), plan.Rooms))
 	}
 	return plan, d.StartUnplanned(opts)
 }
@@ -126,7 +126,7 @@ func (d *Drainer) StartUnplanned(opts Options) error {
 	ctx, cancel := context.WithTimeout(ctx, opts.Deadline)
 	now, total := time.Now(), d.cfg.roomsLeft()
 	r := &run{cfg: &d.cfg, opts: opts, started: now, lastProgress: now, cancel: cancel, done: make(chan struct{}),
-		state: api.DrainRunning, total: total, blocked: map[wire.RoomID]*blocker{}}
+		state: Running, total: total, blocked: map[wire.RoomID]*blocker{}}
 	d.last.Store(r)
 	d.cfg.Log.Info().Int("rooms", total).Dur("deadline", opts.Deadline).Msg("drain started")
 	d.cfg.record("started draining: %d rooms to migrate", total)
@@ -149,7 +149,7 @@ func (d *Drainer) Cancel() error {
 		return wire.Refuse(wire.CodeBusy, "another drain has started")
 	}
 	r.mu.Lock()
-	r.state, r.err = api.DrainCancelled, nil
+	r.state, r.err = Cancelled, nil
 	r.mu.Unlock()
 	d.setDraining(false)
 	d.cfg.Log.Info().Msg("drain cancelled: host accepts rooms again")

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms/internal/engine/migration"
 	"github.com/limpet-games/limpet/rooms/internal/engine/migration/migrationtest"
 	"github.com/limpet-games/limpet/wire"
@@ -81,7 +80,7 @@ func TestDrainTriesTheNextHost(t *testing.T) {
 		}
 		mustStart(t, d, Options{})
 		time.Sleep(time.Second)
-		if s := d.Status(); s.State != api.DrainDone || s.Moved != 10 || s.Pause.Max != 2 || c.Received("c#1") != 10 || !d.Draining() {
+		if s := d.Status(); s.State != Done || s.Moved != 10 || s.Pause.Max != 2 || c.Received("c#1") != 10 || !d.Draining() {
 			t.Errorf("%+v", s)
 		}
 	})
@@ -98,14 +97,14 @@ func TestRoomPostponesUntilPatienceEnds(t *testing.T) {
 		}
 		mustStart(t, d, Options{Patience: 10 * time.Second, Lonely: time.Second})
 		time.Sleep(9 * time.Second)
-		if s := d.Status(); s.State != api.DrainRunning || len(s.Blockers) != 1 || s.Blockers[0].Room != "tally/1" {
+		if s := d.Status(); s.State != Running || len(s.Blockers) != 1 || s.Blockers[0].Room != "tally/1" {
 			t.Errorf("%+v", s)
 		}
 		if err := d.StartUnplanned(Options{}); !errors.Is(err, errAlreadyDraining) {
 			t.Errorf("second drain: %v", err)
 		}
 		time.Sleep(2 * time.Second)
-		if s := d.Status(); s.State != api.DrainDone {
+		if s := d.Status(); s.State != Done {
 			t.Errorf("%+v", s)
 		}
 	})
@@ -117,10 +116,10 @@ func TestDrainWaitsForTheStoreUntilCancelled(t *testing.T) {
 		c.Down.Store(true)
 		mustStart(t, d, Options{})
 		time.Sleep(time.Minute)
-		if s := d.Status(); s.State != api.DrainRunning || s.Waits == "" || s.Left != 3 {
+		if s := d.Status(); s.State != Running || s.Waits == "" || s.Left != 3 {
 			t.Errorf("%+v", s)
 		}
-		if err := d.Cancel(); err != nil || d.Draining() || d.Status().State != api.DrainCancelled || d.Cancel() == nil {
+		if err := d.Cancel(); err != nil || d.Draining() || d.Status().State != Cancelled || d.Cancel() == nil {
 			t.Errorf("%v: %+v", err, d.Status())
 		}
 	})

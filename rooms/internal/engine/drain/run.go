@@ -10,7 +10,6 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/base/sys/retry"
-	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms/internal/engine/migration"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -38,7 +37,7 @@ type run struct {
 	waiting atomic.Bool // for the store
 
 	mu           sync.Mutex
-	state        string // guarded by mu, like all fields below
+	state        State // guarded by mu, like all fields below
 	err          error
 	ended        time.Time
 	total        int
@@ -51,7 +50,7 @@ type run struct {
 
 // blocker tracks the attempts to migrate one room.
 type blocker struct {
-	api.Blocker
+	Blocker
 	retryAt  time.Time
 	inFlight bool
 }
@@ -78,10 +77,10 @@ func (r *run) run(ctx context.Context) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.ended = time.Now()
-	if r.state, r.err = api.DrainDone, err; err != nil {
-		r.state = api.DrainFailed
+	if r.state, r.err = Done, err; err != nil {
+		r.state = Failed
 	}
-	r.cfg.Log.Info().AnErr("cause", err).Str("state", r.state).Int("moved", r.moved).Dur("took", r.ended.Sub(r.started)).
+	r.cfg.Log.Info().AnErr("cause", err).Str("state", string(r.state)).Int("moved", r.moved).Dur("took", r.ended.Sub(r.started)).
 		Msg("drain finished")
 	switch {
 	case err == nil:
@@ -156,7 +155,7 @@ func (r *run) due(now time.Time) (due []migration.Room) {
 			continue
 		}
 		if b == nil {
-			b = &blocker{Blocker: api.Blocker{Room: room.ID()}}
+			b = &blocker{Blocker: Blocker{Room: room.ID()}}
 			r.blocked[room.ID()] = b
 		}
 		b.inFlight = true

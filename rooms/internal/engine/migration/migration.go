@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -71,14 +70,17 @@ func (p *Pauses) Add(d time.Duration) {
 	}
 }
 
+// Percentiles summarize pauses, in milliseconds.
+type Percentiles struct{ P50, P99, Max float64 }
+
 // Summary returns the percentiles of the pauses.
-func (p Pauses) Summary() api.Pauses {
+func (p Pauses) Summary() Percentiles {
 	if len(p) == 0 {
-		return api.Pauses{}
+		return Percentiles{}
 	}
 	sorted := slices.Sorted(slices.Values(p))
 	at := func(q float64) float64 {
 		return float64(sorted[int(q*float64(len(sorted)-1))].Microseconds()) / 1000
 	}
-	return api.Pauses{P50: at(.5), P99: at(.99), Max: at(1)}
+	return Percentiles{P50: at(.5), P99: at(.99), Max: at(1)}
 }

@@ -10,15 +10,17 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// SetAside archives a room that no host runs: it copies the saved state to the returned name, and closes the room.
-func (s *Rooms) SetAside(ctx context.Context, id wire.RoomID, reason string) (as wire.RoomID, err error) {
+// SetAside archives a room that no host runs: it copies the saved state to the name of an archive, and closes the room.
+func (s *Rooms) SetAside(ctx context.Context, o api.RoomOrder) (api.Aside, error) {
+	id, reason := wire.RoomID(o.Room), o.Reason
+	var as wire.RoomID
 	free, err := s.cfg.Host.Admit()
 	if err != nil {
-		return "", err
+		return api.Aside{}, err
 	}
 	defer free()
 	if snapshot.IsAside(id) {
-		return "", wire.Refuse(wire.CodeBadRequest, "room is already archived")
+		return api.Aside{}, wire.Refuse(wire.CodeBadRequest, "room is already archived")
 	}
 	err = s.onStored(ctx, id, func(c snapshot.Claim) (err error) {
 		if err = s.archived.add(ctx, c); err == nil {
@@ -30,18 +32,19 @@ func (s *Rooms) SetAside(ctx context.Context, id wire.RoomID, reason string) (as
 		s.cfg.Log.Info().Str("room", string(id)).Str("as", string(as)).Str("reason", reason).Msg("operator archived a room")
 		s.record(ctx, "set-aside", id)
 	}
-	return as, err
+	return api.Aside{Room: o.Room, As: string(as)}, err
 }
 
-// PutBack unarchives a room, and returns its ID.
-func (s *Rooms) PutBack(ctx context.Context, as wire.RoomID) (wire.RoomID, error) {
+// PutBack unarchives a room.
+func (s *Rooms) PutBack(ctx context.Context, order api.RoomOrder) (api.Aside, error) {
+	as := wire.RoomID(order.Room)
 	free, err := s.cfg.Host.Admit()
 	if err != nil {
-		return "", err
+		return api.Aside{}, err
 	}
 	defer free()
 	if !snapshot.IsAside(as) {
-		return "", wire.Refuse(wire.CodeBadRequest, "not the name of an archived room; limpet set-aside lists them")
+		return api.Aside{}, wire.Refuse(wire.CodeBadRequest, "not the name of an archived room; limpet set-aside lists them")
 	}
 	var id wire.RoomID
 	err = s.retryFenced(ctx, func() (err error) {
@@ -58,12 +61,12 @@ func (s *Rooms) PutBack(ctx context.Context, as wire.RoomID) (wire.RoomID, error
 		return err
 	})
 	if err != nil {
-		return "", err
+		return api.Aside{}, err
 	}
 	s.cfg.Host.Forget(id)
 	s.cfg.Log.Info().Str("room", string(id)).Str("from", string(as)).Msg("operator unarchived a room")
 	s.record(ctx, "put-back", id)
-	return id, nil
+	return api.Aside{Room: string(id), As: order.Room}, nil
 }
 
 // record records a finished command that has destroyed nothing, and so needs no copy.

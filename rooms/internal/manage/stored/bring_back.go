@@ -70,7 +70,7 @@ func (s *Rooms) sourceOf(ctx context.Context, o api.BringBackOrder) (c copies.Co
 // Archived implements api.Data.
 func (s *Rooms) Archived(ctx context.Context, o api.RoomName) (api.Returning, error) {
 	return call(ctx, s.cfg.Host, func(ctx context.Context, as wire.RoomID) (api.Returning, error) {
-		l, err := s.loadLatest(ctx, as)
+		l, err := s.cfg.Claims.LoadLatest(ctx, as)
 		from, _ := snapshot.ReadOrigin(l.Note)
 		return api.Returning{Room: string(from.Room), AsOf: from.At}, err
 	}, wire.RoomID(o.Room))

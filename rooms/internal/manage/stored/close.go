@@ -103,12 +103,12 @@ func (s *Rooms) startToClose(ctx context.Context, l snapshot.LoadResult) error {
 	return err
 }
 
-// CloseWithoutCopy closes a room that no host runs, in a way that cannot be undone.
-func (s *Rooms) CloseWithoutCopy(ctx context.Context, id wire.RoomID, reason string) error {
-	return s.closeAfter(ctx, id, reason, func(snapshot.LoadResult) error { return nil })
+// CloseStoredWithoutCopy implements api.Host.
+func (s *Rooms) CloseStoredWithoutCopy(ctx context.Context, o api.RoomOrder) error {
+	return s.closeAfter(ctx, wire.RoomID(o.Room), o.Reason, func(snapshot.LoadResult) error { return nil })
 }
 
-// closeAfter is like CloseWithoutCopy, but first passes the room to before. If that returns snapshot.ErrFenced, it starts over.
+// closeAfter closes a room that no host runs, after passing it to before. If that returns snapshot.ErrFenced, it starts over.
 func (s *Rooms) closeAfter(ctx context.Context, id wire.RoomID, reason string, before func(snapshot.LoadResult) error) error {
 	free, err := s.cfg.Host.Admit()
 	if err != nil {
@@ -125,7 +125,7 @@ func (s *Rooms) closeAfter(ctx context.Context, id wire.RoomID, reason string, b
 			err = before(all[0])
 		}
 		if err == nil && !snapshot.IsAside(id) {
-			err = s.cfg.Host.KeepReceipts(ctx, all[0])
+			err = s.cfg.Claims.KeepReceipts(ctx, all[0], 0)
 		}
 		if err != nil {
 			return err
@@ -150,7 +150,7 @@ func (s *Rooms) isLost(ctx context.Context, id wire.RoomID) bool {
 	if snapshot.IsAside(id) {
 		return false
 	}
-	if l, err := s.loadLatest(ctx, id); err != nil || l.Claim.Epoch > 0 {
+	if l, err := s.cfg.Claims.LoadLatest(ctx, id); err != nil || l.Claim.Epoch > 0 {
 		return false
 	}
 	err := s.cfg.Host.Start(ctx, id)

@@ -39,7 +39,7 @@ func (s *Rooms) prepareUnarchived(ctx context.Context, c snapshot.Claim, state [
 	if idle {
 		return state, nil
 	}
-	return state, s.cfg.Host.Remind(ctx, c, s.cfg.Host.Now().Add(unarchivedDelay))
+	return state, s.cfg.Claims.Remind(ctx, c, s.cfg.Host.Now().Add(unarchivedDelay))
 }
 
 // settleCopy returns the state and the journal with which a copy of the given incarnation is put back. What this

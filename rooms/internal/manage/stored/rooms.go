@@ -7,7 +7,7 @@
 //  3. A room that returns with work has its reminder before it has its state.
 //  4. No room is edited, archived or brought back while hosts restore what a rollback of the store has lost.
 //
-// The engine has the commands for live rooms, which share [Import] and [Rooms.RecordClose] with these.
+// Package live has the commands for live rooms, which share [Import] and [Rooms.RecordClose] with these.
 package stored
 
 import (
@@ -45,12 +45,18 @@ type Claims interface {
 	// Load and HandOff are those of snapshot.Store, for one room.
 	Load(context.Context, wire.RoomID) (snapshot.LoadResult, error)
 	HandOff(context.Context, snapshot.HandOffRequest) (snapshot.HandOffResult, error)
+	// LoadLatest is like Load, but returns a room or tombstone, or one error. The claim is zero if there is neither.
+	LoadLatest(context.Context, wire.RoomID) (snapshot.LoadResult, error)
 	// Close makes one attempt to write a tombstone. result is the store's response, if err is nil.
 	Close(context.Context, snapshot.Claim) (result, err error)
 	// CloseLost writes the tombstone of a room of which the store has no record. Its error is meant for the operator.
 	CloseLost(context.Context, wire.RoomID) error
 	// ClearFailures stores a room's note again, without the failures that keep the room in quarantine.
 	ClearFailures(ctx context.Context, c snapshot.Claim, note []byte) error
+	// Remind stores a reminder that starts a room at the given time.
+	Remind(context.Context, snapshot.Claim, time.Time) error
+	// KeepReceipts archives the idempotency keys of a room that is about to be closed, and was unused for at least so long.
+	KeepReceipts(ctx context.Context, l snapshot.LoadResult, unused time.Duration) error
 	NewNonce() snapshot.Nonce
 }
 
@@ -65,10 +71,6 @@ type Host interface {
 	Admit() (release func(), err error)
 	// Start has the directory start an existing room on some host.
 	Start(context.Context, wire.RoomID) error
-	// Remind stores a reminder that starts a room at the given time.
-	Remind(context.Context, snapshot.Claim, time.Time) error
-	// KeepReceipts archives the idempotency keys of a room that is about to be closed.
-	KeepReceipts(context.Context, snapshot.LoadResult) error
 	// Forget makes the host stop reporting a room as broken.
 	Forget(wire.RoomID)
 	// WrittenVersion returns the state version that the host writes, which is an older one until a rollout is confirmed.
@@ -172,22 +174,6 @@ func (s *Rooms) storedClaim(ctx context.Context, id wire.RoomID) (snapshot.Claim
 		return all[0].Claim, nil
 	}
 	return all[0].Claim, all[0].Err
-}
-
-// loadLatest loads the room or tombstone with the given name.
-func (s *Rooms) loadLatest(ctx context.Context, id wire.RoomID) (snapshot.LoadResult, error) {
-	return Latest(s.cfg.Claims.Load(ctx, id))
-}
-
-// Latest reduces the result of a load to a room or tombstone, or to one error. The claim is zero if there is neither.
-func Latest(l snapshot.LoadResult, err error) (snapshot.LoadResult, error) {
-	if err == nil && !errors.Is(l.Err, snapshot.ErrNoRoom) {
-		err = l.Err
-	}
-	if err != nil {
-		return snapshot.LoadResult{}, err
-	}
-	return l, nil
 }
 
 // refusal converts an error of the store into the error for the operator.

@@ -1,4 +1,4 @@
-package engine
+package topk
 
 import (
 	"cmp"
@@ -7,16 +7,16 @@ import (
 	"testing"
 )
 
-func TestFirstEqualsASortedList(t *testing.T) {
+func TestSelectionEqualsASortedList(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	for n := range 40 {
 		for most := range 12 {
-			all, f := rng.Perm(n), first[int]{most: most, compare: cmp.Compare[int]}
+			all, f := rng.Perm(n), New(most, cmp.Compare[int])
 			for _, v := range all {
-				f.add(v)
+				f.Add(v)
 			}
 			slices.Sort(all)
-			if got, more := f.sorted(); !slices.Equal(got, all[:min(n, most)]) || more != (n > most) {
+			if got, more := f.Sorted(); !slices.Equal(got, all[:min(n, most)]) || more != (n > most) {
 				t.Errorf("the first %d of %d: %v, more: %t", most, n, got, more)
 			}
 		}

@@ -1,4 +1,4 @@
-package engine
+package live
 
 import (
 	"context"
@@ -10,73 +10,15 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/limpet-games/limpet/internal/base/sys/recent"
 	"github.com/limpet-games/limpet/internal/base/sys/retry"
-	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/actor/failed"
+	"github.com/limpet-games/limpet/rooms/internal/engine"
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
-	"github.com/limpet-games/limpet/rooms/internal/save/commit"
 	"github.com/limpet-games/limpet/wire"
 )
-
-// CallsAction is what an operator does with failed calls.
-type CallsAction uint8
-
-// The values of CallsAction.
-const (
-	ListCalls CallsAction = iota
-	RetryCalls
-	DiscardCalls
-	ForceCalls
-)
-
-// callsCommand is an operator's command for the failed calls of a room.
-type callsCommand struct {
-	action CallsAction
-	id     uint64
-	calls  []api.FailedCall // set before the response
-}
-
-// FailedCalls applies an action to the failed calls of a live room, and returns them as they were.
-func (cs *Commands) FailedCalls(ctx context.Context, o api.CallsOrder, action CallsAction) (api.FailedCalls, error) {
-	c := &callsCommand{action: action, id: o.Call}
-	if _, err := cs.command(ctx, wire.RoomID(o.Room), &roomCommand{do: commandCalls, calls: c}); err != nil {
-		return api.FailedCalls{}, err // the room may still write to c
-	}
-	return api.FailedCalls{Calls: c.calls}, nil
-}
-
-// run is called by the room's loop.
-func (c *callsCommand) run(now time.Time, a *actor.Room) (kept commit.Promise, err error) {
-	c.calls = slices.DeleteFunc(failedCalls(a), func(x api.FailedCall) bool { return c.id != 0 && x.ID != c.id })
-	if c.id != 0 && len(c.calls) == 0 {
-		return kept, wire.Refuse(wire.CodeBadRequest, "the room has no such failed call")
-	}
-	if c.action == ForceCalls {
-		return kept, a.ForceFailed(now, c.id)
-	}
-	if c.action != ListCalls {
-		kept = a.ResolveFailed(now, c.id, c.action == DiscardCalls)
-	}
-	return kept, nil
-}
-
-// maxCallsListed is the maximum number of failed calls in a room's description.
-const maxCallsListed = 50
-
-// failedCalls lists a room's failed calls, oldest first. The result is not nil.
-func failedCalls(a *actor.Room) []api.FailedCall {
-	list := []api.FailedCall{}
-	if s := a.FailedCalls(); s != nil {
-		for _, x := range s.Calls {
-			list = append(list, api.FailedCall{ID: x.ID, Method: x.Method, Name: x.Name, Failures: x.Failures,
-				Since: time.Unix(0, x.Since).UTC(), Retry: s.DueAt(x).UTC(), Unreadable: x.Unreadable, Outcome: x.Outcome})
-		}
-	}
-	return list
-}
 
 const (
 	maxTroubled = 4096 // rooms remembered; the oldest is evicted
@@ -101,22 +43,23 @@ type trouble struct {
 	incarnation wire.Incarnation
 }
 
-func newTroubles(reg prometheus.Registerer) *Troubles {
+// NewTroubles returns an empty record, and registers its metrics unless reg is nil.
+func NewTroubles(reg prometheus.Registerer) *Troubles {
 	t := &Troubles{rooms: recent.NewMap[wire.RoomID, trouble](maxTroubled)}
 	gauge := func(name, help string, spins bool) {
-		factory{reg}.add(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 {
+		promauto.With(reg).NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 {
 			n, _ := t.Count(spins)
 			return float64(n)
-		}))
+		})
 	}
 	gauge("limpet_rooms_with_failed_calls", "Rooms that have recently run here with calls that wait for a retry.", false)
 	gauge("limpet_rooms_with_spinning_timers", "Rooms that have recently run here with a timer that keeps setting itself in the past.", true)
 	return t
 }
 
-// note records the state of a room after a step.
-func (t *Troubles) note(r *room) {
-	id, a := r.id, r.actor
+// Note records the state of a room after a step.
+func (t *Troubles) Note(l engine.Loop) {
+	id, a := l.ID(), l.Actor()
 	calls := a.FailedCalls()
 	name, spins := a.SpinningTimer()
 	if calls == nil && !spins && !t.any.Load() {
@@ -132,10 +75,10 @@ func (t *Troubles) note(r *room) {
 		if oldest.Unreadable != "" {
 			text += " waits for a build that can read it"
 		}
-		t.rooms.Put(id, trouble{text: text, at: time.Now(), incarnation: r.claim.Incarnation})
+		t.rooms.Put(id, trouble{text: text, at: time.Now(), incarnation: l.Claim().Incarnation})
 	case spins:
 		t.rooms.Put(id, trouble{spins: true, text: fmt.Sprintf("%s: timer %.80q", id, name), at: time.Now(),
-			incarnation: r.claim.Incarnation})
+			incarnation: l.Claim().Incarnation})
 	default:
 		if last, _ := t.rooms.Get(id); !last.ended {
 			t.rooms.Remove(id)
@@ -143,8 +86,8 @@ func (t *Troubles) note(r *room) {
 	}
 }
 
-// noteEnded records that a room ends with a message that has failed.
-func (t *Troubles) noteEnded(id wire.RoomID, to string) {
+// NoteEnded records that a room ends with a message that has failed.
+func (t *Troubles) NoteEnded(id wire.RoomID, to string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.any.Store(true)
@@ -173,21 +116,24 @@ func (t *Troubles) Count(spins bool) (rooms int, example string) {
 	return rooms, example
 }
 
-// sweepTroubles forgets the rooms that have been closed or archived, or that another host runs and reports.
-func (s *Supervisor) sweepTroubles(ctx context.Context) error {
-	for t := s.Troubles; retry.Sleep(ctx, troubleSweep); {
+// Sweep forgets the rooms that have been closed or archived, or that another host runs and reports, until ctx is done.
+func (t *Troubles) Sweep(ctx context.Context, cs *Commands) error {
+	for retry.Sleep(ctx, troubleSweep) {
 		t.mu.Lock()
 		all := maps.Collect(t.rooms.All())
 		t.mu.Unlock()
-		maps.DeleteFunc(all, func(id wire.RoomID, x trouble) bool { return x.ended || s.table.find(id) != nil })
+		maps.DeleteFunc(all, func(id wire.RoomID, x trouble) bool {
+			_, runs := cs.cfg.Engine.Find(id)
+			return x.ended || runs
+		})
 		ids := slices.Collect(maps.Keys(all))
 		for _, id := range ids[:min(len(ids), maxSwept)] { // one at a time, because such rooms may be large
-			stored, err := s.cfg.Store.Load(ctx, []wire.RoomID{id})
+			stored, err := cs.cfg.Store.Load(ctx, []wire.RoomID{id})
 			if err != nil {
 				break // the next sweep tries again
 			}
 			l := stored[0]
-			elsewhere := l.Holder != "" && !lease.IsReleased(l.Holder) && lease.NodeOf(l.Holder) != s.cfg.Node
+			elsewhere := l.Holder != "" && !lease.IsReleased(l.Holder) && lease.NodeOf(l.Holder) != cs.cfg.Node
 			t.mu.Lock()
 			if now, _ := t.rooms.Get(id); now == all[id] && (l.Closed || elsewhere || l.Claim.Incarnation > now.incarnation) {
 				t.rooms.Remove(id)

@@ -1,4 +1,4 @@
-// Metrics prints the names of the engine's metrics, for the tests of the manual and of the alerts.
+// Metrics prints the names of the metrics of the engine and its managers, for the tests of the manual and of the alerts.
 package main
 
 import (
@@ -12,15 +12,16 @@ import (
 	"github.com/limpet-games/limpet/internal/base/cluster/link"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/engine"
+	"github.com/limpet-games/limpet/rooms/internal/manage"
 	"github.com/limpet-games/limpet/snapshot"
 )
 
 func main() {
 	r := prometheus.NewRegistry()
-	_, err := engine.New(engine.Config{
+	_, err := manage.New(manage.Config{Engine: engine.Config{
 		Node: "a#1", Addr: "127.0.0.1:1", Mesh: link.New(link.Config{Self: "a#1", Cluster: "c"}), Metrics: r, Log: zerolog.Nop(),
 		Store: struct{ snapshot.Store }{}, Kinds: []rooms.Kind{{Name: "k", New: func() rooms.Handler { return rooms.Base{} }}},
-	})
+	}})
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package engine
+package live
 
 import (
 	"context"
@@ -12,23 +12,23 @@ import (
 )
 
 // Whereabouts returns a room's instance on this host, and its claim in the store.
-func (h *Host) Whereabouts(ctx context.Context, id wire.RoomID) (w api.Whereabouts) {
-	if r, _ := h.table.lookup(id); r != nil && !r.hasEnded() {
+func (cs *Commands) Whereabouts(ctx context.Context, id wire.RoomID) (w api.Whereabouts) {
+	h := cs.cfg.Engine
+	if r, found := h.Find(id); found && !r.HasEnded() {
 		w.Instance = &api.Instance{
-			Epoch: r.claim.Epoch, Nonce: uint64(r.claim.Nonce),
-			Unleased: !h.lease.Valid() || !h.lease.Granted(), Changing: r.checked.Load() || r.moving.Load(),
+			Epoch: r.Claim().Epoch, Nonce: uint64(r.Claim().Nonce), Unleased: !h.Health.LeaseValid() || !h.Health.Leased(), Changing: r.MayLeave(),
 		}
 	}
 	var err error
-	if w.Claim, err = h.claimOf(ctx, id); err != nil {
+	if w.Claim, err = cs.claimOf(ctx, id); err != nil {
 		w.StoreError = err.Error()
 	}
 	return w
 }
 
 // claimOf loads a room's claim, and checks whether its lease is alive. It returns nil if the store has no such room.
-func (h *Host) claimOf(ctx context.Context, id wire.RoomID) (*api.Claim, error) {
-	res, err := h.cfg.Store.Load(ctx, []wire.RoomID{id})
+func (cs *Commands) claimOf(ctx context.Context, id wire.RoomID) (*api.Claim, error) {
+	res, err := cs.cfg.Store.Load(ctx, []wire.RoomID{id})
 	if err != nil {
 		return nil, fmt.Errorf("load room: %w", err)
 	}
@@ -42,7 +42,7 @@ func (h *Host) claimOf(ctx context.Context, id wire.RoomID) (*api.Claim, error) 
 	c := &api.Claim{Location: api.Location{Epoch: l.Claim.Epoch}, Nonce: uint64(l.Claim.Nonce), Closed: l.Closed}
 	if process, _, isHeld := l.Holder.Split(); isHeld && !c.Closed {
 		c.Node = directory.NodeID(process)
-		if c.LeaseAlive, err = h.cfg.Store.LeaseAlive(ctx, l.Holder); err != nil {
+		if c.LeaseAlive, err = cs.cfg.Store.LeaseAlive(ctx, l.Holder); err != nil {
 			return nil, fmt.Errorf("look up lease of %s: %w", l.Holder, err)
 		}
 	}

@@ -1,0 +1,106 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// Records reads and writes what the store has of rooms that no host runs. It batches its calls with the host's own, and guards
+// them against rollbacks. Its methods are safe for concurrent use.
+type Records struct {
+	claims    *claimer
+	archives  *receiptArchives
+	reminders *reminders
+}
+
+// Recovered returns an error while hosts restore what the store has lost.
+func (s *Records) Recovered() error {
+	_, err := s.claims.gate.pass()
+	return err
+}
+
+// NewNonce returns the nonce for a new claim.
+func (*Records) NewNonce() snapshot.Nonce { return newNonce() }
+
+// Load is that of snapshot.Store, for one room.
+func (s *Records) Load(ctx context.Context, id wire.RoomID) (snapshot.LoadResult, error) {
+	return s.claims.loads.Do(ctx, id)
+}
+
+// LoadLatest is like Load, but returns a room or tombstone, or one error. The claim is zero if there is neither.
+func (s *Records) LoadLatest(ctx context.Context, id wire.RoomID) (snapshot.LoadResult, error) {
+	return s.claims.loadLatest(ctx, id)
+}
+
+// HandOff is that of snapshot.Store, for one room.
+func (s *Records) HandOff(ctx context.Context, req snapshot.HandOffRequest) (snapshot.HandOffResult, error) {
+	return s.claims.handOffs.Do(ctx, req)
+}
+
+// Release releases a crashed host's claim in the background.
+func (s *Records) Release(c snapshot.Claim) {
+	cl := s.claims
+	cl.table.running.Go(func() {
+		ctx, cancel := context.WithTimeout(cl.table.runCtx(), storeTimeout)
+		defer cancel()
+		if err := cl.release(ctx, c); err != nil {
+			cl.log.Debug().Err(err).Str("room", string(c.Room)).Msg("failed to release the claim of a crashed host")
+		}
+	})
+}
+
+// Close makes one attempt to write a tombstone. result is the store's response, if err is nil.
+func (s *Records) Close(ctx context.Context, c snapshot.Claim) (result, err error) {
+	result, err = s.claims.closes.Do(ctx, snapshot.CloseRequest{Claim: c})
+	if err == nil && result == nil && !snapshot.IsAside(c.Room) {
+		s.claims.recentWrites.addTombstone(c, nil)
+	}
+	return result, err
+}
+
+// CloseLost writes the tombstone of a room of which the store has no record. Its error is meant for a response.
+func (s *Records) CloseLost(ctx context.Context, id wire.RoomID) error {
+	g, err := s.claims.claim(ctx, snapshot.ClaimRequest{Room: id, Mode: wire.ModeCreate})
+	if err == nil {
+		err = s.claims.tombstone(ctx, g.Claim)
+	}
+	switch {
+	case errors.Is(err, snapshot.ErrExists):
+		return &wire.Error{Code: wire.CodeBusy, RetryMS: 200, Text: "the room has just returned: retry"}
+	case err != nil && !errors.Is(err, snapshot.ErrFenced): // if it is fenced, a waiting request has found the name free
+		return refusal(err)
+	}
+	return nil
+}
+
+// ClearFailures stores a room's note again, without the failures that keep the room in quarantine.
+func (s *Records) ClearFailures(ctx context.Context, c snapshot.Claim, raw []byte) error {
+	note, _, err := decodeNote(raw)
+	if err != nil || len(note.Failed) == 0 {
+		return err
+	}
+	note.Number, note.Failed, note.Builds, note.Hangs = note.Number+1, nil, nil, nil
+	result, err := s.claims.notes.Do(ctx, snapshot.NoteRequest{Claim: c, Number: note.Number, Note: must(movesEncoding.Marshal(note))})
+	return cmp.Or(err, result)
+}
+
+// Remind stores a reminder that starts a room at the given time.
+func (s *Records) Remind(ctx context.Context, c snapshot.Claim, at time.Time) error {
+	rem := reminderOf(c)
+	rem.At = at
+	return s.reminders.writer.put(rem).wait(ctx)
+}
+
+// KeepReceipts archives the idempotency keys of a room that is about to be closed, unless they have expired because the room
+// was unused for so long.
+func (s *Records) KeepReceipts(ctx context.Context, l snapshot.LoadResult, unused time.Duration) error {
+	if unused >= receiptsFor {
+		return nil
+	}
+	return s.archives.writeStored(ctx, l)
+}
