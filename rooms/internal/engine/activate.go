@@ -208,7 +208,7 @@ func (h *Host) rejectionLocked(k rooms.Kind, id wire.RoomID) *wire.Error {
 		return &wire.Error{Code: wire.CodeUnavailable, RetryMS: 1000, Text: reason.TextHostFull}
 	case h.pressed():
 		return &wire.Error{Code: wire.CodeUnavailable, RetryMS: 2000, Text: "host is " + reason.TextShortOfResources}
-	case h.Supervisor.quarantine.kindRemaining(k.Name, h.clock.At(time.Now())) > 0:
+	case h.Supervisor.quarantine.KindRemaining(k.Name, h.clock.At(time.Now())) > 0:
 		return &wire.Error{Code: wire.CodeKindUnavailable, RetryMS: uint32(brokenRetry.Milliseconds()), Text: kindFails}
 	case h.Supervisor.stuck.has(id) && h.cfg.othersAccept(id):
 		return &wire.Error{Code: wire.CodeUnavailable, RetryMS: 200, Text: "room code is stuck on this host"}
@@ -293,7 +293,7 @@ func (h *Host) claimAndStart(ctx context.Context, f *pendingActivation) (directo
 		fault.Point("takeover.loaded")
 	}
 	stopped := r.actor.Stopped()
-	r.usage, r.lastUsed = usageOf(f, &g), f.lastUsed
+	r.idle, r.lastUsed = watchOf(f, &g), f.lastUsed
 	if f.floor > 0 && g.Data != nil && !stopped && !f.unrequested && h.table.starting() >= massFailover {
 		r.save.PostponeFirst(r.began)
 	}
@@ -318,7 +318,7 @@ func (h *Host) claimAndStart(ctx context.Context, f *pendingActivation) (directo
 func (r *room) discard() {
 	if r != nil {
 		r.timer.Stop()
-		r.endReminder()
+		r.reminded.End(r.host.reminders.writer, r.claim, false)
 		r.calls.releaseSlot()
 	}
 }
@@ -411,8 +411,9 @@ func (h *Host) addLive(r *room) bool {
 	h.table.unsaved.Add(1)
 	h.cfg.hooks.AfterStart(Instance{r}, Started{At: r.began, Origin: r.origin, Age: r.restoredAge})
 	h.table.running.Add(1) // until the instance ends
-	if r.box.wake(); r.mayRest() {
-		r.box.rest(r)
+	r.box.Wake()
+	if r.mayRest() {
+		r.box.Rest(r, &r.timer)
 	} else { // not on a worker, because a crash is also attributed to the room whose goroutine has started the crashing one
 		go r.Run()
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/admit"
 	"github.com/limpet-games/limpet/rooms/internal/engine/builds"
+	"github.com/limpet-games/limpet/rooms/internal/engine/hostcall"
 	"github.com/limpet-games/limpet/rooms/internal/engine/inflight"
 	"github.com/limpet-games/limpet/rooms/internal/kind/compat"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
@@ -105,16 +106,16 @@ func (ls *roomLookups) call(ctx context.Context, at directory.Location, l admit.
 	if at.Node == ls.cfg.Node {
 		return ls.deliver(ctx, l)
 	}
-	body, err := ls.cfg.Mesh.Call(ctx, string(at.Node), at.Addr, callLookup, encodeCall(l))
+	body, err := ls.cfg.Mesh.Call(ctx, string(at.Node), at.Addr, callLookup, hostcall.Encode(l))
 	if err == nil {
-		err = decodeCall(body, &reply)
+		err = hostcall.Decode(body, &reply)
 	}
 	return reply, err
 }
 
 func (ls *roomLookups) handleCall(ctx context.Context, _ *link.Link, body []byte) ([]byte, error) {
 	var l admit.Lookup
-	if err := decodeCall(body, &l); err != nil {
+	if err := hostcall.Decode(body, &l); err != nil {
 		return nil, err
 	}
 	if _, err := wire.ParseRoom(string(l.From)); err != nil || len(l.Data) > rooms.MaxMessageBytes { // a journal could not hold it
@@ -124,7 +125,7 @@ func (ls *roomLookups) handleCall(ctx context.Context, _ *link.Link, body []byte
 	if err != nil {
 		return nil, err
 	}
-	return encodeCall(reply), nil
+	return hostcall.Encode(reply), nil
 }
 
 // lookupCommand is a lookup in flight through a room's loop.

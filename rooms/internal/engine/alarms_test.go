@@ -113,7 +113,7 @@ func TestAlarmStartsUnloadedRoomOnTime(t *testing.T) {
 		c.visit(h, "alarm 1h", "alarm "+time.Until(due).String())
 		claim := c.store.Reminders()[0]
 		time.Sleep(time.Minute)
-		if n := h.reminders.writer.len(); n != 0 || h.table.find("tally/one") != nil {
+		if n := h.reminders.writer.Len(); n != 0 || h.table.find("tally/one") != nil {
 			t.Errorf("the waiting room is loaded, or %d reminders are in memory", n)
 		}
 		if now := c.store.Reminders(); len(now) != 1 || now[0].Version != claim.Version {

@@ -117,7 +117,7 @@ func (cs *Commands) receiptOf(ctx context.Context, id wire.RoomID, request wire.
 
 // run passes the command to the handler. The response waits until it is durable.
 func (o *backendCommand) run(now time.Time, r *room) (Await, error) {
-	r.usage = used
+	r.idle.Use()
 	var archived *actor.Receipt
 	var err error
 	if o.archive != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/cluster/history"
 	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/internal/base/sys/recent"
+	"github.com/limpet-games/limpet/rooms/internal/engine/quarantine"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -163,9 +164,9 @@ func (s *Supervisor) notLoaded(f *pendingActivation, g grant, cause error) error
 	}
 	s.log.Error().Err(cause).Str("room", string(f.id)).Uint64("epoch", uint64(g.Claim.Epoch)).Msg(reason.LogRoomDoesNotLoad)
 	s.loadFailed(f.id, cause)
-	wait := max(brokenPause, s.quarantine.remaining(f.id, s.clock.At(time.Now())))
+	wait := max(brokenPause, s.quarantine.Remaining(f.id, s.clock.At(time.Now())))
 	if errors.Is(cause, errSlowStart) { // each attempt leaks a goroutine
-		wait = failureWindow
+		wait = quarantine.Window
 	}
 	switch {
 	case g.Created && f.made != nil && (f.made.After == 0 || f.made.ByMessage): // created by matchmaking, so no client knows its name
@@ -245,7 +246,7 @@ func (s *Supervisor) otherBuild(id wire.RoomID) *directory.Node {
 	if s.cfg.Place == nil || s.cfg.Peers == nil {
 		return nil
 	}
-	failed := append(s.quarantine.buildsFailing(id, s.clock.At(time.Now())), s.quarantine.build)
+	failed := append(s.quarantine.BuildsFailing(id, s.clock.At(time.Now())), s.quarantine.Build())
 	fails := map[directory.NodeID]bool{s.cfg.Node: true}
 	others := false
 	for _, n := range s.cfg.Peers() {

@@ -9,6 +9,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/engine/drain"
+	"github.com/limpet-games/limpet/rooms/internal/engine/quarantine"
 	"github.com/limpet-games/limpet/test/support/memstore"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -79,14 +80,14 @@ func TestNextIncarnationOfABrokenRoomStarts(t *testing.T) {
 		mem := newMemStore()
 		h := start(t, mem, "a#1", fragileKind(&starts, func() bool { return broken }))
 		id := wire.RoomID("tally/one")
-		for range maxFailures {
+		for range quarantine.MaxFailures {
 			wantCode(t, h.Host, id, wire.ModeJoinOrCreate, wire.CodeRoomBroken)
 			time.Sleep(brokenPause)
 		}
 		broken = false
 		wantCode(t, h.Host, id, wire.ModeJoinOrCreate, wire.CodeRoomBroken)
-		if starts != maxFailures {
-			t.Errorf("started %d times, want it quarantined after %d", starts, maxFailures)
+		if starts != quarantine.MaxFailures {
+			t.Errorf("started %d times, want it quarantined after %d", starts, quarantine.MaxFailures)
 		}
 		mem.Edit(id, func(r *memstore.Room) { r.Closed, r.Data = true, nil }) // by another host
 		activate(t, h.Host, id, wire.ModeJoinOrCreate, 0)

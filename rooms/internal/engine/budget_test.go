@@ -10,7 +10,6 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/engine/runqueue"
 	"github.com/limpet-games/limpet/rooms/internal/save"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -151,7 +150,7 @@ func TestBudgetFollowsTheStore(t *testing.T) {
 func TestTransferTakesThreeCheckpoints(t *testing.T) {
 	withGossip(t, 1, func(t *testing.T, c *gossipCluster) {
 		c.player.input(1, "b")
-		timeUntil(func() bool { return c.host.table.find("tally/a").box.waiting() == 0 })
+		timeUntil(func() bool { return c.host.table.find("tally/a").box.Len() == 0 })
 		if took := timeUntil(c.redirected); took >= 4*saveTime {
 			t.Errorf("the transfer took %v", took)
 		}
@@ -199,16 +198,4 @@ func TestTransferCreatesNoRoomUntilItIsStored(t *testing.T) {
 			t.Errorf("the transfer took another %v", took)
 		}
 	})
-}
-
-func TestEventsDoNotWaitBehindTimers(t *testing.T) {
-	b := newMailbox(1, 1, 1)
-	b.resume()
-	if b.laneLocked() != runqueue.Timers {
-		t.Error("a tick is in the lane of events")
-	}
-	b.wake()
-	if b.laneLocked() != runqueue.Events {
-		t.Error("an event is in the lane of timers")
-	}
 }

@@ -15,7 +15,7 @@ import (
 // replaceClaim is the only way into claim.Replacing. If the event calls for a new claim, it requests one with call, which
 // must retry until it knows the outcome. The room keeps running until claimReplaced receives the result.
 func (r *room) replaceClaim(cause claim.Event, call func(context.Context) (grant, error)) {
-	if r.onClaim(cause) != claim.RequestClaim {
+	if r.claimed.On(r.id, cause) != claim.RequestClaim {
 		return
 	}
 	r.save.PauseJournal()
@@ -52,8 +52,8 @@ func (cl *claimer) restore(ctx context.Context, c snapshot.Claim, floor wire.Epo
 
 // claimReplaced handles the result of replaceClaim. An error ends the instance.
 func (r *room) claimReplaced(g *grant, err error) error {
-	r.claimed.requests--
-	switch r.onClaim(responseOf(err)) {
+	r.claimed.Responded()
+	switch r.claimed.On(r.id, responseOf(err)) {
 	case claim.PassOn:
 		r.save.RunCallbacks(g.ClaimResult, r.host.cfg.SaveTimeout)
 		if err := r.failed(); err != nil {
@@ -100,7 +100,7 @@ func (t *roomTable) awaitReplacements(ctx context.Context, d time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, d)
 	defer cancel()
 	for range storeBackoff.Attempts(ctx) {
-		if !slices.ContainsFunc(t.all(), func(r *room) bool { return r.claimState().Replaces() }) {
+		if !slices.ContainsFunc(t.all(), func(r *room) bool { return r.claimed.State().Replaces() }) {
 			return
 		}
 	}

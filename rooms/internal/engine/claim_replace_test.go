@@ -155,8 +155,8 @@ func TestHandoverWaitsForANewClaim(t *testing.T) {
 		w.mem.RollbackRooms(newMemStore().Snapshot())
 		r.post(event{kind: evReclaim})
 		time.Sleep(time.Millisecond)
-		if err := w.mem.check(r.claim); r.claimState() != claim.Replacing || !errors.Is(err, snapshot.ErrFenced) {
-			t.Fatalf("the claim is %v, and the store says %v", r.claimState(), err)
+		if err := w.mem.check(r.claim); r.claimed.State() != claim.Replacing || !errors.Is(err, snapshot.ErrFenced) {
+			t.Fatalf("the claim is %v, and the store says %v", r.claimed.State(), err)
 		}
 		w.leave(t)
 		n := w.next(t, true, fleetingKind())

@@ -35,7 +35,7 @@ func (r *room) closeRoom(now time.Time, code wire.Code, text string) error {
 		})
 		return r.confirmClose(now)
 	}
-	if r.onClaim(claim.Close) == claim.WriteTombstone {
+	if r.claimed.On(r.id, claim.Close) == claim.WriteTombstone {
 		r.writeTombstone(r.claim)
 	}
 	return nil
@@ -47,7 +47,7 @@ func (r *room) writeTombstone(c snapshot.Claim) {
 	stored, keep := r.storeLeftTasks(), r.host.cfg.hooks.BeforeClose(Loop{Instance{r}}, c, r.close.end.text)
 	r.request(evClosed, func(ctx context.Context) (grant, error) {
 		keep(ctx)
-		if err := stored.wait(ctx); err != nil {
+		if err := stored.Wait(ctx); err != nil {
 			return grant{}, err
 		}
 		return grant{}, r.host.claims.tombstone(ctx, c)
@@ -61,7 +61,7 @@ func (r *room) fencedByOwnClose(err error) bool {
 
 // closed handles the tombstone's result, and returns why the instance ends.
 func (r *room) closed(now time.Time, err error) error {
-	r.claimed.requests--
+	r.claimed.Responded()
 	response := claim.Granted
 	if err != nil {
 		if r.ctx.Err() != nil { // after a shutdown, the room restarts on another host and is closed there
@@ -69,7 +69,7 @@ func (r *room) closed(now time.Time, err error) error {
 		}
 		response = claim.Denied
 	}
-	if r.onClaim(response) == claim.ConfirmClose {
+	if r.claimed.On(r.id, response) == claim.ConfirmClose {
 		return r.confirmClose(now)
 	}
 	return errFenced
@@ -78,7 +78,7 @@ func (r *room) closed(now time.Time, err error) error {
 // confirmClose tells the members that the room has ended, and returns that as the reason why the instance ends.
 func (r *room) confirmClose(now time.Time) error {
 	r.actor.Saved(now, r.close.cut)
-	r.leaveTasks()
+	r.tasks.Leave(r.host.reminders.runner, r.claim, r.actor)
 	r.log().Info().Str("reason", r.close.end.text).Msg("room closed")
 	return &r.close.end
 }

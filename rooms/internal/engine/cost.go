@@ -55,9 +55,9 @@ func (r *room) account(began time.Time) {
 	c := &r.calls.cost
 	start, end := began.Sub(clockBase), time.Since(clockBase)
 	late := c.late
-	overtaken := !r.timer.far && !r.timer.due.IsZero() // an event has woken the room before its timer could
+	due, overtaken := r.timer.Due() // an event has woken the room before its timer could
 	if overtaken {
-		late = began.Sub(r.timer.due)
+		late = began.Sub(due)
 	}
 	took, waited := end-start, max(0, min(late, start-c.window.Ended()))
 	if holds := r.host.lease.Holds(); c.blocked || holds != c.holds { // neither the room nor the machine is at fault
@@ -65,9 +65,9 @@ func (r *room) account(began time.Time) {
 	} else if overtaken && late > 0 { // the timer of a room that is always behind never gets its turn
 		r.recordLateness(began, late)
 	}
-	code, sent := c.code, r.out.delivered
+	code, sent := c.code, r.out.Delivered
 	busy := max(took, code) // Start runs before the first step
-	c.code, c.late, r.out.delivered, c.blocked = 0, 0, 0, false
+	c.code, c.late, r.out.Delivered, c.blocked = 0, 0, 0, false
 	r.metrics.cost.add(busy, code, sent)
 	r.calls.counts.flush()
 

@@ -319,7 +319,8 @@ func TestOverdueTimerCountsAsLateWhenAnEventWakesTheRoom(t *testing.T) {
 		time.Sleep(time.Minute)
 		synctest.Wait()
 		r := h.table.find("tally/one") // asleep, so the test can act as its loop
-		r.timer.far, r.timer.due = false, time.Now().Add(-200*time.Millisecond)
+		due := time.Now().Add(-200 * time.Millisecond)
+		r.timer.Set(due.Add(-time.Hour), due, false) // it takes an hour to fire
 		r.account(time.Now())
 		if got := r.stats.late.value(); got != 200*time.Millisecond {
 			t.Errorf("lateness is %v, want 200ms", got)

@@ -68,7 +68,7 @@ func (e *pendingEdit) encode(r *room, old []byte, version uint32) []byte {
 // start creates the instance with the new state. It returns nil if the handler fails or hangs.
 func (e *pendingEdit) start(r *room, g grant, from startState, body []byte) (next *room) {
 	from.body = body
-	r.host.Supervisor.quarantine.forgetCooldowns(r.id) // the old state may have caused them
+	r.host.Supervisor.quarantine.ForgetCooldowns(r.id) // the old state may have caused them
 	p, err := r.host.prepare(*r.kind, g.Claim, from, time.Now())
 	if err == nil {
 		next, err = r.host.start(*r.kind, g, p, from, time.Now())

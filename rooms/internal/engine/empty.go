@@ -6,37 +6,21 @@ import "time"
 
 // noteEmpty starts or ends the room's EmptyAfter, and lets the room rest once that is over.
 func (r *room) noteEmpty(now time.Time, ended bool) {
-	switch received := r.actor.TakeReceived(); {
-	case ended || r.reserved.taken() > 0 || r.actor.Needs().InUse:
-		r.emptySince = time.Time{}
-	case received || r.emptySince.IsZero():
-		r.emptySince = now
-	}
+	received := r.actor.TakeReceived()
+	r.idle.Step(now, ended || r.reserved.Taken() > 0 || r.actor.Needs().InUse, received)
 	if s := r.messages; s != nil {
 		if busy := r.actor.HasMessages(); busy || s.busy {
 			s.busy, s.busyAt = busy, now
 		}
 	}
-	at := r.restAt()
+	at := r.idle.RestAt(r.actor)
 	r.actor.Rest(now, !at.IsZero() && !now.Before(at))
-}
-
-// restAt returns when the room's EmptyAfter is over, or zero if it is in use or stays for an alarm.
-func (r *room) restAt() time.Time {
-	if r.emptySince.IsZero() {
-		return time.Time{}
-	}
-	at := r.emptySince.Add(r.actor.EmptyAfter(r.usage != used))
-	if r.staysForAlarm(r.actor.Needs().Alarm, at) {
-		return time.Time{}
-	}
-	return at
 }
 
 // idleAt returns when an empty room is unloaded, or zero. A room that cannot be stored now or owes a response stays
 // loaded, so that nothing is lost.
 func (r *room) idleAt() time.Time {
-	at := r.restAt()
+	at := r.idle.RestAt(r.actor)
 	canBeStored := !r.save.AcksPaused() && r.HoldsClaim()
 	if at.IsZero() || len(r.commands) > 0 || !canBeStored {
 		return time.Time{}
@@ -46,7 +30,7 @@ func (r *room) idleAt() time.Time {
 	case n.Running:
 		return time.Time{}
 	case r.host.reminders.background.unloadsEarly(r, at):
-		return r.emptySince
+		return r.idle.EmptySince()
 	case r.messages != nil:
 		return later(at, r.messages.busyAt.Add(min(r.kind.EmptyAfter, answerWait)))
 	}
@@ -61,5 +45,5 @@ func (r *room) emptyAt() time.Time {
 	if r.actor.Rests() {
 		return r.idleAt()
 	}
-	return earliest(r.restAt(), r.idleAt())
+	return earliest(r.idle.RestAt(r.actor), r.idleAt())
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/internal/base/sys/fault"
 	"github.com/limpet-games/limpet/rooms/internal/engine/claim"
+	"github.com/limpet-games/limpet/rooms/internal/engine/idle"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -57,7 +58,7 @@ func (e *failedError) Error() string { return e.err.Error() }
 
 // end ends an instance. From now on its mailbox rejects everything, so gateways look the room up again.
 func (r *room) end(why error) {
-	r.onClaim(claim.End)
+	r.claimed.On(r.id, claim.End)
 	r.closeInputs(why)
 	r.answerLastCommands(why) // before done is closed, after which callers expect no response
 	var fail *failedError
@@ -70,25 +71,25 @@ func (r *room) end(why error) {
 	case errors.As(why, &next):
 		r.continueUnder(next.grant)
 	case errors.As(why, &done):
-		r.onClaim(claim.Depart)
+		r.claimed.On(r.id, claim.Depart)
 		r.flush()
 		if done.told {
 			clear(r.ports)
 		}
 		r.notifyAndRemove(done.code, done.text, nil)
 	case errors.Is(why, errMoved):
-		r.onClaim(claim.Depart)
+		r.claimed.On(r.id, claim.Depart)
 		if !r.stop() {
 			return
 		}
-		r.out.reset()
+		r.out.Reset()
 		r.host.gateways.redirects.put(*r.movedTo)
 		r.notifyAndRemove(wire.CodeNone, why.Error(), nil)
 	case errors.Is(why, errHandedOver):
 		if !r.stop() {
 			return
 		}
-		r.out.reset()
+		r.out.Reset()
 		r.remove(nil)
 	case errors.As(why, &left):
 		behind := r.save.Unsaved() && !r.save.Journaling() // no output went beyond the journal
@@ -103,7 +104,7 @@ func (r *room) end(why error) {
 	case errors.Is(why, errIdle):
 		if err := r.stopAndSave(); err != errAbandoned {
 			if err == nil {
-				r.onClaim(claim.Unload)
+				r.claimed.On(r.id, claim.Unload)
 			}
 			r.notifyAndRemove(wire.CodeNone, "", nil)
 			if err == nil && r.durable() {
@@ -119,7 +120,7 @@ func (r *room) end(why error) {
 		if !r.stop() {
 			return
 		}
-		r.out.reset()
+		r.out.Reset()
 		r.notifyAndRemove(wire.CodeNone, why.Error(), nil)
 	}
 }
@@ -145,14 +146,15 @@ func (r *room) closeInputs(why error) {
 
 // refuseWaiting rejects the queued attaches that the room will not handle.
 func (r *room) refuseWaiting() {
-	left := r.box.close()
+	left := r.box.Close()
 	if r.host.table.restarting.Load() { // gateways retry with the next process
 		return
 	}
-	for _, ev := range append(r.in.batch.events[r.in.handled:], left.events...) {
-		if ev.kind == evAttach {
+	for _, e := range append(r.in.batch.Entries[r.in.handled:], left.Entries...) {
+		switch ev := e.Event; ev.kind {
+		case evAttach:
 			refuse(ev.port.link, *ev.attach, notHere, r.host.metrics)
-		} else if ev.kind == evPacket {
+		case evPacket:
 			r.returnPacket(ev.packet)
 		}
 	}
@@ -196,15 +198,17 @@ func (r *room) remove(next *pendingActivation) {
 		h.cfg.Released(r.id, r.claim.Epoch)
 	}
 	r.timer.Stop()
-	r.endPacing()
-	r.endTasks()
-	r.endReminder()
+	r.pacing.Leave(&h.table.phases)
+	h.reminders.background.remove(r)
+	if left := r.tasks.End(); !left { // otherwise they have the reminder
+		r.reminded.End(h.reminders.writer, r.claim, r.close != nil)
+	}
 	r.kill(nil)
 	r.calls.releaseSlot()
 	close(r.done)
 	// Gateways' ports may still point to r, so free its memory, unless a stuck call may still use it.
 	if !r.calls.isAbandoned() {
-		r.actor, r.ports, r.in.batch, r.out = nil, nil, eventBatch{}, outbox{}
+		r.actor, r.ports, r.in.batch, r.out = nil, nil, eventBatch{}, outputBox{}
 		r.save.Free()
 	}
 }
@@ -232,17 +236,19 @@ func (r *room) stopAndSave() error {
 	}
 	r.share(time.Now())
 	if r.save.HasJournal() { // its last output may be sent only after the save
-		defer r.out.reset()
+		defer r.out.Reset()
 	} else {
 		if r.host.lease.Valid() {
 			r.flush()
 		}
-		r.out.reset()
+		r.out.Reset()
 	}
 	if err := r.actor.Failure(); err != nil {
 		return err // keep the stored state
 	}
-	r.remindLater()
+	if r.durable() {
+		r.remindLater()
+	}
 	fault.Point("park.before-save")
 	var err error
 	switch {
@@ -250,15 +256,15 @@ func (r *room) stopAndSave() error {
 		ctx, cancel := context.WithTimeout(context.Background(), storeTimeout)
 		defer cancel()
 		err = r.host.claims.tombstone(ctx, r.claim)
-		r.leaveTasks()
+		r.tasks.Leave(r.host.reminders.runner, r.claim, r.actor)
 	case r.save.NeedsLastSave():
 		err = r.lastSave(r.claim)
 	case r.save.WorthCompacting() && !r.host.Health.unavailableFor(r.id):
 		_ = r.lastSave(r.claim) // the store already has this state
 	}
 	fault.Point("park.saved")
-	if err == nil {
-		r.remindAfterSave()
+	if err == nil && r.durable() {
+		r.reminded.Unloaded(r.forReminder())
 	}
 	if err == nil && r.save.HasJournal() && r.host.lease.Valid() {
 		r.flush()
@@ -278,7 +284,7 @@ func (r *room) continueUnder(g grant) {
 	if !r.save.HasJournal() && !r.stop() { // a journaled room is encoded before Stop
 		return
 	}
-	r.out.reset()
+	r.out.Reset()
 	now := time.Now()
 	r.sendGone(wire.CodeNone, "room continues at a new epoch")
 	body, cut, err := r.actor.Encode()
@@ -325,7 +331,7 @@ func (r *room) continueUnder(g grant) {
 func (r *room) reactivation() *pendingActivation {
 	f := &pendingActivation{id: r.id, kind: *r.kind, mode: wire.ModeJoin, floor: r.claim.Epoch, unrequested: true,
 		done: make(chan struct{})}
-	if r.usage != used {
+	if r.idle.Usage() != idle.Used {
 		f.unusedUnder, f.lastUsed = r.holder, r.lastUsed
 	}
 	return f

@@ -12,6 +12,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/engine/quarantine"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -103,7 +104,7 @@ func TestPanickingInputsDoNotQuarantineTheirRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := start(t, newMemStore(), "a#1", tallyKind())
 		l, p, last := joined(t, h, "tally/one")
-		for n := wire.Input(1); n <= maxFailures; n++ {
+		for n := wire.Input(1); n <= quarantine.MaxFailures; n++ {
 			time.Sleep(5 * time.Second)
 			input := "panic " + string(rune('a'+n))
 			p.input(n, input)
@@ -114,13 +115,13 @@ func TestPanickingInputsDoNotQuarantineTheirRoom(t *testing.T) {
 			p.waitAck(t, n, n)
 			l.forget()
 		}
-		p.input(maxFailures+1, "panic")
+		p.input(quarantine.MaxFailures+1, "panic")
 		l.wait(t, "input failed", isTold(wire.TypeFailed))
-		if got := h.Supervisor.Failures().Panics; got != maxFailures {
-			t.Errorf("%d panics, want %d", got, maxFailures)
+		if got := h.Supervisor.Failures().Panics; got != quarantine.MaxFailures {
+			t.Errorf("%d panics, want %d", got, quarantine.MaxFailures)
 		}
 		time.Sleep(5 * time.Second)
-		p.input(maxFailures+2, "close")
+		p.input(quarantine.MaxFailures+2, "close")
 		l.wait(t, "an input reaches the handler again", isGone(7, wire.CodeRoomClosed))
 	})
 }

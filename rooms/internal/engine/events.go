@@ -34,11 +34,7 @@ const restartWithin = 10 * time.Second
 
 // justFailed reports whether a room starts because its code failed, on any host, and not because its host is lost.
 func (s *Supervisor) justFailed(id wire.RoomID) bool {
-	q := s.quarantine
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	r, known := q.rooms.Get(id)
-	return known && len(r.failures) > 0 && s.clock.At(time.Now()).Sub(r.failures[len(r.failures)-1].at) < restartWithin
+	return s.quarantine.FailedWithin(id, s.clock.At(time.Now()), restartWithin)
 }
 
 // flush records the takeovers since its last call as one event.

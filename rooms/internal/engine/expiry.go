@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/limpet-games/limpet/rooms/internal/engine/idle"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -35,10 +36,10 @@ func (r *room) expire(now time.Time) bool {
 	switch {
 	case e != nil && r.actor.Abandoned(e.seen):
 		e.ended()
-	case r.usage != used || !r.actor.EndsUnloaded():
+	case r.idle.Usage() != idle.Used || !r.actor.EndsUnloaded():
 		return false
 	}
 	r.actor.Expire(now)
-	r.box.wake()
+	r.box.Wake()
 	return true
 }

@@ -135,9 +135,9 @@ func (p *handoverRun) handRoom(ctx context.Context, r *room) {
 	case next != nil && next != r:
 		p.expect(next)
 		p.handRoom(ctx, next)
-	case r.claimState() == claim.Unloaded:
+	case r.claimed.State() == claim.Unloaded:
 		p.leftToStore(r, false)
-	case r.claimState() == claim.Departed:
+	case r.claimed.State() == claim.Departed:
 		p.omit(r)
 	}
 }

@@ -191,7 +191,7 @@ func (h *Host) Kinds() map[string]*rooms.Kind { return h.kinds }
 
 // Build returns the name of the host's build, and the ID that its messages carry as their author.
 func (h *Host) Build() (name string, author compat.ID) {
-	return h.Supervisor.quarantine.build, h.builds.ID()
+	return h.Supervisor.quarantine.Build(), h.builds.ID()
 }
 
 // Now returns the time by the cluster's clock.
@@ -228,7 +228,7 @@ func (h *Host) Run(ctx context.Context) error {
 	defer stopLease()
 	var eg errgroup.Group
 	goAll(leased, &eg, h.lease.Run, h.Health.split.Run)
-	goAll(services, &eg, h.saves.Run, h.claims.run, h.reminders.writer.run, h.Supervisor.watch,
+	goAll(services, &eg, h.saves.Run, h.claims.run, h.reminders.writer.Run, h.Supervisor.watch,
 		h.gateways.rollCalls.Run,
 		h.heartbeat.run, h.Health.loss.run, h.Health.loss.backups.run, h.rewrites.Run, h.Versions.run, h.archives.run, h.courier.Run, h.cfg.afterGate(h.builds.Run))
 	roomsCtx, stopRooms := context.WithCancelCause(services)

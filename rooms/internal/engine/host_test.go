@@ -177,3 +177,10 @@ func newRouted(cfg Config) (*Host, error) {
 	}
 	return newManaged(cfg)
 }
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/engine/pacing"
 	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -79,47 +80,9 @@ func TestInputsWaitForTicksOfARoomThatSpeaksOnTicksAlone(t *testing.T) {
 		if taken, _, sent := send(3, "move", 0); !taken.Equal(sent) {
 			t.Errorf("sent at %v after an answer, taken at %v", sent, taken)
 		}
-		time.Sleep(tickOnlyAfter + time.Second)
+		time.Sleep(pacing.TickOnlyAfter + time.Second)
 		if taken, tick, sent := send(4, "move", 50*time.Millisecond); !taken.Equal(tick) || taken.Equal(sent) {
 			t.Errorf("long after the answer: sent at %v, taken at %v; the tick was at %v", sent, taken, tick)
 		}
 	})
-}
-
-// However patient a room is, what is not an input and a mailbox that fills up
-// wake it.
-func TestPatientMailboxWakesForMoreThanInputs(t *testing.T) {
-	p := &port{}
-	b := newMailbox(8, 1000, 1)
-	b.letInputsWait(true)
-	put := func(kind eventKind, size int) bool {
-		_, wake := b.put(event{kind: kind, port: p}, make([]byte, size))
-		return wake
-	}
-	for i := range 4 {
-		if put(evInput, 1) {
-			t.Errorf("input %d of 8 wakes", i+1)
-		}
-	}
-	if !put(evInput, 1) || put(evInput, 1) {
-		t.Error("not woken once by a mailbox half full")
-	}
-	b.take(eventBatch{})
-	if put(evInput, 10) || !put(evInput, 600) {
-		t.Error("not woken by half of the bytes")
-	}
-	b.take(eventBatch{})
-	if put(evInput, 1) || !put(evLeave, 0) || put(evInput, 1) {
-		t.Error("not woken once by a leave")
-	}
-	b.take(eventBatch{})
-	put(evInput, 1)
-	b.letInputsWait(false)
-	if !b.takeSignal() {
-		t.Error("not woken for what waited when patience ended")
-	}
-	b.take(eventBatch{})
-	if !put(evInput, 1) {
-		t.Error("not woken without patience")
-	}
 }

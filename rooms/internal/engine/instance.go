@@ -63,7 +63,7 @@ func (i Instance) Done() <-chan struct{} { return i.r.done }
 func (i Instance) MayLeave() bool { return i.r.checked.Load() || i.r.moving.Load() }
 
 // Queued counts the events in the room's mailbox.
-func (i Instance) Queued() int { return i.r.box.waiting() }
+func (i Instance) Queued() int { return i.r.box.Len() }
 
 // Status is what an instance has published after its last step.
 type Status struct {
@@ -116,9 +116,7 @@ type Loop struct{ Instance }
 func (l Loop) Actor() *actor.Room { return l.r.actor }
 
 // Sent returns the bytes that the instance has sent to gateways.
-func (l Loop) Sent() uint64 { return l.r.out.sent }
+func (l Loop) Sent() uint64 { return l.r.out.Sent }
 
 // SkipEmptyAfter has an empty room unloaded as if its kind's EmptyAfter had passed.
-func (l Loop) SkipEmptyAfter(now time.Time) {
-	l.r.emptySince = now.Add(-l.r.actor.EmptyAfter(l.r.usage != used))
-}
+func (l Loop) SkipEmptyAfter(now time.Time) { l.r.idle.Skip(l.r.actor, now) }

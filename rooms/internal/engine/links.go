@@ -14,6 +14,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/engine/mailbox"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -180,10 +181,10 @@ func (g *gatewayLink) receive(kind peer.Kind, body []byte) error {
 	}
 	ev.port = p
 	switch g.put(p, ev, payload) {
-	case gone:
+	case mailbox.Gone:
 		delete(g.ports, p.handle)
 		g.owner.metrics.strays.Inc()
-	case overrun: // dropping it silently would mislead the gateway
+	case mailbox.Overrun: // dropping it silently would mislead the gateway
 		return fmt.Errorf("mailbox of room %s is full", p.room.id)
 	}
 	return nil
@@ -211,12 +212,12 @@ func (g *gatewayLink) attach(body []byte) error {
 		data.arrived = new(time.Now())
 	}
 	switch g.put(p, event{kind: evAttach, port: p, eventData: data}, nil) {
-	case gone:
+	case mailbox.Gone:
 		delete(g.ports, a.Handle)
 		if !g.owner.table.restarting.Load() {
 			g.refuse(a, notHere)
 		}
-	case overrun:
+	case mailbox.Overrun:
 		g.refuse(a, &wire.Error{Code: wire.CodeBusy, RetryMS: 200, Text: reason.TextJoinsInFlight})
 	}
 	return nil
@@ -253,8 +254,8 @@ func (g *gatewayLink) bind(a peer.Attach) (*port, error) {
 }
 
 // put adds an event to its room's mailbox. A later call of wake wakes the room.
-func (g *gatewayLink) put(p *port, ev event, payload []byte) putResult {
-	v, wake := p.room.box.put(ev, payload)
+func (g *gatewayLink) put(p *port, ev event, payload []byte) mailbox.Result {
+	v, wake := putFromGateway(p.room.box, &ev, payload)
 	if wake {
 		g.touched = append(g.touched, p.room)
 	}
@@ -263,7 +264,7 @@ func (g *gatewayLink) put(p *port, ev event, payload []byte) putResult {
 
 func (g *gatewayLink) wake() {
 	for i, r := range g.touched {
-		r.box.wake()
+		r.box.Wake()
 		g.touched[i] = nil
 	}
 	g.touched = g.touched[:0]
@@ -317,14 +318,14 @@ var _ actor.Port = (*port)(nil)
 // Send buffers a message until the end of the batch.
 func (p *port) Send(kind peer.Kind, head, tail []byte) {
 	if !p.down {
-		p.room.out.add(p, kind, head, tail, p.room.actor.Depends())
+		p.room.out.Add(p, kind, head, tail, p.room.actor.Depends())
 	}
 }
 
 // SendAhead is like Send, for shared state, which precedes the batch's other messages.
 func (p *port) SendAhead(kind peer.Kind, head, tail []byte) {
 	if !p.down {
-		p.room.out.addAhead(p, kind, head, tail, p.room.actor.Depends())
+		p.room.out.AddAhead(p, kind, head, tail, p.room.actor.Depends())
 	}
 }
 

@@ -105,9 +105,9 @@ func (p *port) Reserve(bytes int) {
 
 // releaseReserves drops the reserves for items that have been queued.
 func releaseReserves(queued []outItem) {
-	upTo := queued[len(queued)-1].after
+	upTo := queued[len(queued)-1].After
 	for _, it := range queued {
-		if p := it.port; p.reserves {
+		if p := it.Port; p.reserves {
 			p.reserves = p.link.(*line).release(p, upTo)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"runtime/debug"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/sys/fault"
 	"github.com/limpet-games/limpet/internal/base/sys/prefetch"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/engine/idle"
 	"github.com/limpet-games/limpet/rooms/internal/save"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -32,7 +32,7 @@ var failedByGoexit = &failedError{err: errGoexit}
 // restOrEnd handles the result of run.
 func (r *room) restOrEnd(why error) {
 	if why == nil {
-		r.box.rest(r) // whatever ends r.ctx also wakes the room
+		r.box.Rest(r, &r.timer) // whatever ends r.ctx also wakes the room
 		return
 	}
 	defer r.host.table.running.Done()
@@ -62,7 +62,7 @@ func (r *room) run(ctx context.Context) (why error) {
 		if why != nil || r.mayRest() {
 			return why
 		}
-		<-r.box.ready()
+		<-r.box.Ready()
 	}
 }
 
@@ -76,9 +76,9 @@ func (r *room) prefetch() {
 	prefetch.Value(r.box)
 	prefetch.Value(r.pacing)
 	prefetch.Value(r.messages)
-	prefetch.Value(r.timer.Timer)
+	r.timer.Prefetch()
 	r.save.Prefetch()
-	prefetch.Value(r.reminded.write)
+	r.reminded.Prefetch()
 	prefetch.Value(r.status.members)
 	prefetch.Value(r.status.messages)
 	r.actor.Prefetch()
@@ -153,7 +153,7 @@ func (r *room) advance(ctx context.Context, now time.Time) error {
 // starts before the checkpoint, which it may request. Both journal and checkpoint encode the state, which runs the room's
 // code, and so may fail.
 func (r *room) persist(now time.Time) error {
-	if r.usage == used {
+	if r.idle.Usage() == idle.Used {
 		r.actor.Used()
 	}
 	r.remind(now)
@@ -198,7 +198,7 @@ func (r *room) tick(now time.Time) {
 
 // handleInternal handles the host's own events, such as the store's responses.
 func (r *room) handleInternal(now time.Time) error {
-	r.in.internal = r.box.takeInternal(r.in.internal)
+	r.in.internal = r.box.TakePosted(r.in.internal)
 	for i := range r.in.internal {
 		ev := &r.in.internal[i]
 		r.in.counts[ev.kind]++
@@ -214,22 +214,23 @@ func (r *room) handleAll(ctx context.Context, now time.Time) error {
 	if r.leavesInputs(now) {
 		return nil
 	}
-	r.in.batch = r.box.take(r.in.batch)
-	for r.in.handled = 0; int(r.in.handled) < len(r.in.batch.events); {
-		ev := &r.in.batch.events[r.in.handled]
+	r.in.batch = r.box.Take(r.in.batch)
+	for r.in.handled = 0; int(r.in.handled) < len(r.in.batch.Entries); {
+		entry := &r.in.batch.Entries[r.in.handled]
+		ev := &entry.Event
 		r.in.handled++
 		r.in.counts[ev.kind]++
-		said := len(r.out.items)
+		said := r.out.Len()
 		r.calls.cost.timeInputs(ev.kind == evInput)
-		err := r.handle(now, ev, r.in.batch.bytes[ev.at:ev.end])
-		if ev.kind == evInput && len(r.out.items) > said {
+		err := r.handle(now, ev, r.in.batch.Payload(entry))
+		if ev.kind == evInput && r.out.Len() > said {
 			r.in.answered = true
 		}
-		r.in.answers = r.in.answers || len(r.out.items) > said && ev.kind != evAttach // attaches come in waves
+		r.in.answers = r.in.answers || r.out.Len() > said && ev.kind != evAttach // attaches come in waves
 		if err == nil {
 			err = r.failed()
 		}
-		if err == nil && r.out.grown() > emitAbove {
+		if err == nil && r.out.Full() {
 			r.calls.cost.timeInputs(false)
 			r.share(now)
 			err = r.emit(ctx)
@@ -239,9 +240,12 @@ func (r *room) handleAll(ctx context.Context, now time.Time) error {
 		}
 	}
 	r.calls.cost.timeInputs(false)
-	r.requestResends(now)
+	for from := range r.in.resends.After(now, &r.in.batch) {
+		// No input has the number 2^64-1, so the actor responds to it with the number that it expects.
+		r.actor.Input(now, from.port, from.who, ^wire.Input(0), nil)
+	}
 	r.stats.inputs += uint64(r.in.counts[evInput] + r.in.counts[evRequest])
-	r.metrics.took(&r.in.counts, len(r.in.batch.bytes), len(r.in.batch.droppedFrom))
+	r.metrics.took(&r.in.counts, r.in.batch.Bytes(), r.in.batch.Dropped())
 	return nil
 }
 
@@ -257,7 +261,7 @@ func (r *room) handle(now time.Time, ev *event, payload []byte) error {
 		if r.offerSeat(now, ev.port, ev.attach) {
 			return nil
 		}
-		if e := r.checkSeat(now, ev.attach); e != nil {
+		if e := r.reserved.Check(now, r.actor, ev.attach, r.idle.Usage() == idle.Unused && r.createdBy == ""); e != nil {
 			refuse(ev.port.link, *ev.attach, e, r.host.metrics)
 			return nil
 		}
@@ -339,49 +343,16 @@ func (r *room) handle(now time.Time, ev *event, payload []byte) error {
 // attachWith calls the function that passes an attach to the actor, and accounts for its output.
 func (r *room) attachWith(p *port, a *peer.Attach, attach func()) {
 	fault.Point("attach.before")
-	before := len(r.out.bytes)
+	before := r.out.Bytes()
 	attach()
-	r.noteAttach(a)
-	r.reserved.releaseRefused(r.actor, a.Member)
-	if sent := len(r.out.bytes) - before; sent >= minReserved {
+	if r.actor.Failure() == nil {
+		r.idle.Attached(r.actor, a)
+	}
+	r.reserved.ReleaseRefused(r.actor, a.Member)
+	if sent := r.out.Bytes() - before; sent >= minReserved {
 		p.Reserve(sent)
 	}
 	fault.Point("attach.done")
-}
-
-// resendPause is the delay between the first dropped input and the request to resend. It lets the room catch up, and is
-// long enough that the actor does not suppress the request as a duplicate.
-const resendPause = 250 * time.Millisecond
-
-// resends are the senders that must resend inputs, and when to ask them.
-type resends struct {
-	from map[droppedSender]struct{}
-	at   time.Time
-}
-
-func (s *resends) dueAt() time.Time {
-	if s == nil {
-		return time.Time{}
-	}
-	return s.at
-}
-
-// requestResends asks senders to resend the inputs that a full mailbox dropped. No input has the number 2^64-1, so the
-// actor responds to it with the number that it expects.
-func (r *room) requestResends(now time.Time) {
-	switch dropped := r.in.batch.droppedFrom; {
-	case r.in.resends != nil:
-		maps.Copy(r.in.resends.from, dropped)
-	case dropped != nil:
-		r.in.resends = &resends{dropped, now.Add(resendPause)}
-	}
-	if r.in.resends == nil || now.Before(r.in.resends.at) {
-		return
-	}
-	for l := range r.in.resends.from {
-		r.actor.Input(now, l.port, l.who, ^wire.Input(0), nil)
-	}
-	r.in.resends = nil
 }
 
 // checkpointOrEnd starts a due checkpoint, or ends a room that is closed or idle.
@@ -392,7 +363,7 @@ func (r *room) checkpointOrEnd(now time.Time) error {
 		if err := r.failed(); err != nil {
 			return err
 		}
-		r.box.wake() // for the tasks and messages that Stop has started
+		r.box.Wake() // for the tasks and messages that Stop has started
 	}
 	if ended && !r.actor.Needs().Open {
 		return r.closeRoom(now, code, text)
@@ -400,13 +371,12 @@ func (r *room) checkpointOrEnd(now time.Time) error {
 	if ended && (r.actor.HasMessages() || !r.announceAt().IsZero()) {
 		r.awaitMessages(now)
 	}
-	if !ended && r.deletesNow() && r.box.closeIfEmpty() {
+	if !ended && r.deletesNow() && r.box.CloseIfEmpty() {
 		return errUnused
 	}
 	r.save.Checkpoint(now)
-	r.reserved.expire(now)
-	if !r.reminded.joined && r.actor.Len() > 0 {
-		r.reminded.joined = true
+	r.reserved.Expire(now)
+	if r.idle.FirstJoin(r.actor.Len()) {
 		r.host.reminders.background.remove(r)
 	}
 	r.noteEmpty(now, ended)
@@ -414,10 +384,10 @@ func (r *room) checkpointOrEnd(now time.Time) error {
 		if r.expire(now) {
 			return r.failed()
 		}
-		if !r.box.closeIfEmpty() {
+		if !r.box.CloseIfEmpty() {
 			return nil
 		}
-		if r.usage != used {
+		if r.idle.Usage() != idle.Used {
 			return errUnused
 		}
 		return errIdle
@@ -429,12 +399,12 @@ func (r *room) checkpointOrEnd(now time.Time) error {
 func (r *room) arm(now time.Time) {
 	due, saveBlocked := r.save.Next(now)
 	if !r.save.Paused() {
-		due = earliest(due, r.reserved.next, r.actor.Next(), r.emptyAt(), r.in.resends.dueAt(), r.measureAt(), r.memberListAt(),
-			r.announceAt(), r.remindAt(now))
+		due = earliest(due, r.reserved.Next(), r.actor.Next(), r.emptyAt(), r.in.resends.Next(), r.measureAt(), r.memberListAt(),
+			r.announceAt(), r.reminded.Next(r.actor, r.began, now))
 	}
 	if !due.IsZero() && due.Before(now) { // a deadline that had passed before this step must not count as lag
 		due = now
 	}
-	r.timer.set(now, due, r.mayRest())
+	r.timer.Set(now, due, r.mayRest())
 	r.checkInvariants(saveBlocked)
 }

@@ -7,9 +7,11 @@ import (
 	"slices"
 	"testing"
 	"testing/synctest"
+	"unsafe"
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/engine/mailbox"
 	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -24,63 +26,6 @@ func TestEventsHaveNames(t *testing.T) {
 		if name == "" {
 			t.Errorf("event kind %d has no name", kind)
 		}
-	}
-}
-
-func TestMailboxBounds(t *testing.T) {
-	b := newMailbox(4, 100, 1)
-	p := &port{}
-	in := func(member wire.MemberID, size int) putResult {
-		v, _ := b.put(event{kind: evInput, port: p, who: peer.Who{Member: member}}, make([]byte, size))
-		return v
-	}
-	for i := range 4 {
-		if v, first := b.put(event{kind: evInput, port: p}, []byte{byte(i)}); v != queued || first != (i == 0) {
-			t.Fatalf("input %d: %v, first %v", i, v, first)
-		}
-	}
-	if v := in(7, 1); v != dropped {
-		t.Errorf("fifth of four inputs: %v", v)
-	}
-	if v := in(7, 1); v != dropped {
-		t.Errorf("sixth of four inputs: %v", v)
-	}
-	for i := range b.maxControls {
-		if v, _ := b.put(event{kind: evDetach, port: p}, nil); v != queued {
-			t.Fatalf("control event %d behind a full mailbox: %v", i, v)
-		}
-	}
-	if v, _ := b.put(event{kind: evAttach, port: p}, nil); v != overrun {
-		t.Errorf("attach above the bound: %v", v)
-	}
-	if v, _ := b.put(event{kind: evPortDown, port: p}, nil); v != queued {
-		t.Errorf("end of a port above the bound: %v", v)
-	}
-	b.putInternal(event{kind: evSaved})
-	if got := b.takeInternal(nil); len(got) != 1 || got[0].kind != evSaved {
-		t.Errorf("the writer's answer above the bound: %v", got)
-	}
-	got := b.take(eventBatch{})
-	if len(got.events) != 4+b.maxControls+1 || len(got.droppedFrom) != 1 || len(got.bytes) != 4 {
-		t.Errorf("took %d events, %d lost senders, %d bytes", len(got.events), len(got.droppedFrom), len(got.bytes))
-	}
-	for i := range 4 {
-		if ev := got.events[i]; got.bytes[ev.at:ev.end][0] != byte(i) {
-			t.Errorf("payload %d is %v", i, got.bytes[ev.at:ev.end])
-		}
-	}
-	if v := in(7, 101); v != dropped {
-		t.Errorf("input above the bytes: %v", v)
-	}
-	if v := in(7, 100); v != queued {
-		t.Errorf("input within the bytes: %v", v)
-	}
-	if b.closeIfEmpty() {
-		t.Error("closed over an event")
-	}
-	b.close()
-	if v := in(7, 1); v != gone {
-		t.Errorf("input into a closed mailbox: %v", v)
 	}
 }
 
@@ -211,4 +156,27 @@ func BenchmarkInputPath(b *testing.B) {
 		p.batch(b, 64)
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*64), "ns/input")
+}
+
+func TestMailboxEntryFitsACacheLine(t *testing.T) {
+	if n := unsafe.Sizeof(mailbox.Entry[event]{}); n > 64 {
+		t.Errorf("an entry takes %d bytes", n)
+	}
+}
+
+// Only a plain input may wait for a tick, and only what can be resent or lost is dropped.
+func TestEventsOfGatewaysFallUnderTheirLimits(t *testing.T) {
+	for kind, whenFull := range map[eventKind]mailbox.Result{
+		evInput: mailbox.Dropped, evLeave: mailbox.Dropped, evAttach: mailbox.Overrun, evDetach: mailbox.Overrun, evPortDown: mailbox.Queued,
+	} {
+		b := mailbox.New[event, inputSender](nil, 8, 100, 1)
+		b.LetInputsWait(true)
+		got, wake := putFromGateway(b, &event{kind: kind}, nil)
+		for range 2000 {
+			got, _ = putFromGateway(b, &event{kind: kind}, nil)
+		}
+		if got != whenFull || wake == (kind == evInput) {
+			t.Errorf("%s: the first wakes: %t; result %d in a full mailbox", eventNames[kind], wake, got)
+		}
+	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/engine/mailbox"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/rooms/internal/mail/courier"
 	"github.com/limpet-games/limpet/snapshot"
@@ -14,12 +15,6 @@ import (
 )
 
 // This file connects rooms to the courier, for their messages to each other. Package mail has the protocol.
-
-// Limits on the packets in a room's mailbox. Further ones are dropped, and retransmitted.
-const (
-	maxPackets     = 8192
-	maxPacketBytes = 4 << 20
-)
 
 // courierHost implements courier.Host.
 type courierHost struct {
@@ -44,14 +39,14 @@ func deliverPacket(table *roomTable, p *mail.Packet) courier.Delivery {
 	if r == nil {
 		return courier.NotHere
 	}
-	result, wake := r.box.put(event{kind: evPacket, eventData: &eventData{packet: p}}, nil)
+	result, wake := r.box.PutPacket(event{kind: evPacket, eventData: &eventData{packet: p}}, p.Size())
 	if wake {
-		r.box.wake()
+		r.box.Wake()
 	}
 	switch result {
-	case queued:
+	case mailbox.Queued:
 		return courier.Delivered
-	case gone:
+	case mailbox.Gone:
 		return courier.NotHere
 	}
 	return courier.Full
@@ -94,12 +89,8 @@ func (r *room) noteMessages() {
 	if r.messages == nil {
 		r.messages = new(messageState)
 	}
-	if r.actor.UsedByMessages() {
-		r.usage = used
-	} else if r.usage == unused && r.actor.RejectedCreator() {
-		r.usage = refused
-	}
-	r.reserved.releaseTransferred(r.actor)
+	r.idle.Exchanged(r.actor)
+	r.reserved.ReleaseTransferred(r.actor)
 }
 
 // handlePacket passes a packet to the room, unless its tombstone is in flight. The next room of its name may then exist

@@ -288,7 +288,7 @@ func (c *liveCollector) Collect(ch chan<- prometheus.Metric) {
 		s.connected += float64(i.Connected)
 		s.spectators += float64(i.Spectators)
 		s.unsaved = max(s.unsaved, i.Unsaved.Seconds())
-		s.waiting += float64(r.box.waiting())
+		s.waiting += float64(r.box.Len())
 		s.tasks += float64(i.Tasks)
 	}
 	for name, s := range by {

@@ -10,6 +10,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/cluster/link"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/engine/builds"
+	"github.com/limpet-games/limpet/rooms/internal/engine/hostcall"
 	"github.com/limpet-games/limpet/rooms/internal/engine/migration"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -49,7 +50,7 @@ func (m *migrator) FreeSlots(ctx context.Context, n *directory.Node) (int, error
 	raw, err := m.cfg.Mesh.Call(ctx, string(n.ID), n.Link, callSpace, nil)
 	var reply spaceReply
 	if err == nil {
-		err = decodeCall(raw, &reply)
+		err = hostcall.Decode(raw, &reply)
 	}
 	return reply.Free, err
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/sys/fault"
 	"github.com/limpet-games/limpet/internal/base/sys/recent"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/engine/hostcall"
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -129,7 +130,7 @@ func (in *incomingMigrations) end(a *incomingMigration) {
 // arrive accepts one part of a room.
 func (in *incomingMigrations) arrive(ctx context.Context, from source, body []byte) ([]byte, error) {
 	var c arriveCall
-	err := decodeCall(body, &c)
+	err := hostcall.Decode(body, &c)
 	if err == nil {
 		if bad := c.check(); bad != nil {
 			err = wire.Refuse(wire.CodeBadRequest, "invalid incoming migration: "+bad.Error())
@@ -207,7 +208,7 @@ func (in *incomingMigrations) take(a *incomingMigration, c arriveCall) ([]byte, 
 	fault.Point("arrive.prepared")
 	a.ready, a.data = ready, nil
 	close(a.whole)
-	return encodeCall(arriveReply{Holder: a.holder}), nil
+	return hostcall.Encode(arriveReply{Holder: a.holder}), nil
 }
 
 // run waits for the source's decision. If none arrives, the store decides.

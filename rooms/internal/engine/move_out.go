@@ -14,6 +14,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/engine/builds"
 	"github.com/limpet-games/limpet/rooms/internal/engine/claim"
+	"github.com/limpet-games/limpet/rooms/internal/engine/hostcall"
 	"github.com/limpet-games/limpet/rooms/internal/engine/migration"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -122,7 +123,7 @@ func (r *room) checkMove(now time.Time, left time.Duration) error {
 		return errors.New("store rejects the room's checkpoint")
 	case r.AwaitsReminder():
 		return errors.New("room's reminder is not stored yet")
-	case left > 0 && (r.tasksDelayMove(now) || !r.actor.ReadyToMove(now, left)):
+	case left > 0 && (r.tasks.DelaysMove(now) || !r.actor.ReadyToMove(now, left)):
 		return migration.ErrNotReady
 	}
 	return r.failed()
@@ -167,7 +168,7 @@ func (r *room) pack(now time.Time) (*encodedRoom, error) {
 
 // handOffTo passes the claim to the lease of a target that has prepared the room. An error ends the instance.
 func (r *room) handOffTo(now time.Time, d *departure, out *encodedRoom, holder snapshot.Holder) error {
-	if r.onClaim(claim.Migrate) != claim.HandOff {
+	if r.claimed.On(r.id, claim.Migrate) != claim.HandOff {
 		r.cancelAtTarget(d, out)
 		return d.abort(r, errAbandoned)
 	}
@@ -186,7 +187,7 @@ func (r *room) handOffTo(now time.Time, d *departure, out *encodedRoom, holder s
 		r.replaceClaim(response, func(ctx context.Context) (grant, error) { return r.host.claims.reclaimHandOff(ctx, req) })
 		return r.continueHere(now, d, err)
 	}
-	switch r.onClaim(response) {
+	switch r.claimed.On(r.id, response) {
 	case claim.PassOn:
 		d.endStep(r, stepHandOff)
 		return r.completeMove(d, out, next)
@@ -214,7 +215,7 @@ func (r *room) sendTo(d *departure, out *encodedRoom) (snapshot.Holder, error) {
 	}
 	for {
 		c.Data = out.data[c.Off:min(c.Off+arrivePart, len(out.data))]
-		raw, err := d.link.Call(ctx, callArrive, encodeCall(c))
+		raw, err := d.link.Call(ctx, callArrive, hostcall.Encode(c))
 		if err != nil {
 			return "", err
 		}
@@ -222,7 +223,7 @@ func (r *room) sendTo(d *departure, out *encodedRoom) (snapshot.Holder, error) {
 			continue
 		}
 		var reply arriveReply
-		if err := decodeCall(raw, &reply); err != nil {
+		if err := hostcall.Decode(raw, &reply); err != nil {
 			return "", err
 		}
 		return reply.Holder, reply.Holder.Check()
@@ -257,7 +258,7 @@ var errHandOffUnanswered = errors.New("store is unreachable")
 func (r *room) cancelAtTarget(d *departure, out *encodedRoom) bool {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.ctx), forgetTimeout)
 	defer cancel()
-	_, err := d.link.Call(ctx, callForget, encodeCall(forgetCall{uint64(out.nonce)}))
+	_, err := d.link.Call(ctx, callForget, hostcall.Encode(forgetCall{uint64(out.nonce)}))
 	return err == nil
 }
 
@@ -292,7 +293,7 @@ func (r *room) completeMove(d *departure, out *encodedRoom, next snapshot.Claim)
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.ctx), beginTimeout)
 	defer cancel()
-	_, err := d.link.Call(ctx, callBegin, encodeCall(beginCall{uint64(out.nonce), next.Epoch}))
+	_, err := d.link.Call(ctx, callBegin, hostcall.Encode(beginCall{uint64(out.nonce), next.Epoch}))
 	d.endStep(r, stepBegin)
 	fault.Point("move.begun")
 	if notStarted(err) {

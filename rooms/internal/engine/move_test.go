@@ -14,6 +14,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/internal/base/sys/recent"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/engine/hostcall"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -535,7 +536,7 @@ func TestMoveBoundsWhatComes(t *testing.T) {
 			c := good
 			spoil(&c)
 			link := make(doneLink)
-			if _, err := b.incoming.arrive(t.Context(), link, encodeCall(c)); err == nil || wire.CodeOf(err).Code == wire.CodeUnavailable {
+			if _, err := b.incoming.arrive(t.Context(), link, hostcall.Encode(c)); err == nil || wire.CodeOf(err).Code == wire.CodeUnavailable {
 				t.Errorf("%s: %v", name, err)
 			}
 			close(link)

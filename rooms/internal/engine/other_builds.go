@@ -16,7 +16,7 @@ import (
 // This file connects the host to package builds.
 
 func (h *Host) initBuilds() {
-	cfg, build := &h.cfg, h.Supervisor.quarantine.build
+	cfg, build := &h.cfg, h.Supervisor.quarantine.Build()
 	h.builds = builds.New(builds.Config{
 		Node: cfg.Node, Build: compat.Describe(build, time.Now(), slices.Concat(cfg.Kinds, cfg.Program)), Identity: identityOf(build),
 		CheckData: func(p compat.Payload) string { return cfg.hooks.CheckData(p) },

@@ -20,7 +20,7 @@ var errReaderIsFull = &wire.Error{Code: wire.CodeUnavailable, RetryMS: 1000, Tex
 // no such build runs.
 func (h *Host) passToReader(c snapshot.Claim, writer string) error {
 	s := h.Supervisor
-	reader, found := h.builds.FindReader(h.table.runCtx(), c.Room, writer, s.quarantine.buildsFailing(c.Room, h.clock.At(time.Now())))
+	reader, found := h.builds.FindReader(h.table.runCtx(), c.Room, writer, s.quarantine.BuildsFailing(c.Room, h.clock.At(time.Now())))
 	if !found {
 		return nil
 	}

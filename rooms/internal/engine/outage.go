@@ -79,7 +79,7 @@ func (s *standstills) beat(now time.Time, next time.Duration, rooms []*room) {
 	}
 	s.woken = last
 	for _, r := range rooms {
-		r.box.wake()
+		r.box.Wake()
 	}
 }
 

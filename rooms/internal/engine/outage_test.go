@@ -3,6 +3,8 @@ package engine
 import (
 	"testing"
 	"time"
+
+	"github.com/limpet-games/limpet/rooms/internal/engine/mailbox"
 )
 
 func TestStandstillIsRecordedOnceByWhoeverRunsFirst(t *testing.T) {
@@ -17,9 +19,9 @@ func TestStandstillIsRecordedOnceByWhoeverRunsFirst(t *testing.T) {
 	if got == nil || !got.from.Equal(began) || !got.to.Equal(woke) {
 		t.Fatalf("a room that runs before the watchdog finds %v", got)
 	}
-	sleeper := &room{box: newMailbox(1, 1, 1)}
+	sleeper := &room{box: mailbox.New[event, inputSender](nil, 1, 1, 1)}
 	s.beat(woke.Add(time.Millisecond), watchInterval, []*room{sleeper})
-	if s.latest(woke.Add(watchInterval)) != got || !sleeper.box.takeSignal() {
+	if s.latest(woke.Add(watchInterval)) != got || !sleeper.box.TakeSignal() {
 		t.Error("the watchdog has recorded it again, or has not woken the rooms")
 	}
 }

@@ -29,22 +29,16 @@ func (r *room) dispatch(now time.Time) {
 // outside implements actor.Outside. Its work runs on other goroutines, and the results arrive through the mailbox.
 type outside room
 
-// RunTask passes its result through a queue of its own, which a closed room's tasks take with them.
 func (o *outside) RunTask(a task.Attempt) {
-	if o.tasks.ctx == nil {
-		o.tasks.ctx, o.tasks.cancel = context.WithCancel(o.host.table.ctx)
-		o.tasks.outcomes = &taskOutcomes{wake: o.box.wake}
-	}
-	o.tasks.awaited.begin(time.Now(), a)
-	o.host.reminders.runner.run(o.tasks.ctx, o.kind.Name, a, o.tasks.outcomes.add)
+	o.tasks.Start(o.host.reminders.runner, o.kind.Name, a, o.box)
 }
 
 func (o *outside) Admit(app *admit.Application) {
 	ctx, cancel := context.WithCancel(o.ctx)
 	app.Cancel = cancel
 	o.host.gateways.admitter.start(ctx, o.kind.Name, app, func(a actor.AdmitResult) {
-		if _, wake := o.box.put(event{kind: evAdmitted, eventData: &eventData{result: a}}, nil); wake {
-			o.box.wake()
+		if _, wake := o.box.PutAlways(event{kind: evAdmitted, eventData: &eventData{result: a}}); wake { // one per application
+			o.box.Wake()
 		}
 	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/engine/pacing"
 	"github.com/limpet-games/limpet/rooms/internal/save"
 	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
@@ -54,7 +55,7 @@ func TestRoomsShareTicksOnlyIfTheyAreCheap(t *testing.T) {
 			for _, g := range games {
 				ticks := g.tickTimes()
 				for i := 2; i < len(ticks); i++ { // in virtual time, a tick delays the next alarm
-					if off := ticks[i].Sub(ticks[i-1]) - tickLength; off.Abs() > tickLength/slewShare {
+					if off := ticks[i].Sub(ticks[i-1]) - tickLength; off.Abs() > tickLength/50 {
 						t.Fatalf("work of %s: tick %d is off by %s", work, i, off)
 					}
 					if drift := ticks[i].Sub(ticks[1]) - time.Duration(i-1)*tickLength; drift.Abs() > tickLength/2 {
@@ -166,7 +167,7 @@ func TestRoomSendsDeadlinesWhileInputsCanWait(t *testing.T) {
 		time.Sleep(tickLength)
 		synctest.Wait()
 		want("after an immediate response", false)
-		g.run(tickOnlyAfter+2*time.Second, 0)
+		g.run(pacing.TickOnlyAfter+2*time.Second, 0)
 		want("long after it", true)
 
 		g.run(100*time.Millisecond, 10*time.Millisecond)

@@ -12,6 +12,8 @@ import (
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/engine/quarantine"
+	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -106,8 +108,8 @@ func TestSenderOfTwoHangsWaitsOnTheNextHost(t *testing.T) {
 			p.input(n, "skipped")
 			p.waitAck(t, n, n)
 		}
-		note := must(movesEncoding.Marshal(h.Supervisor.quarantine.noteFor("tally/one", time.Now())))
-		if f := newQuarantine("next"); f.learnNote("tally/one", note) != nil || f.cooldownsOf("tally/one") != nil {
+		req, _ := h.Supervisor.quarantine.Note(snapshot.Claim{Room: "tally/one"}, time.Now())
+		if f := quarantine.New("next"); f.LearnNote("tally/one", req.Note) != nil || f.CooldownsOf("tally/one") != nil {
 			t.Error("another build gets no new chance")
 		}
 		close(hold)
@@ -189,17 +191,5 @@ func TestDataThatIsTooLongTakesNoRoomDown(t *testing.T) {
 			time.Sleep(10 * time.Second)
 			activate(t, start(t, mem, "b#1", k).Host, "tally/one", wire.ModeJoin, first.at.Epoch)
 		})
-	}
-}
-
-// A note of 0.12.0 also has the hash of each hang's data.
-func TestHangsOfAnEarlierNoteAreRead(t *testing.T) {
-	f := newQuarantine("same")
-	note := map[int]any{1: 1, 5: []map[int]int{{1: 10, 2: 20, 3: 30, 4: 40}}, 6: "same"}
-	if err := f.learnNote("tally/one", must(movesEncoding.Marshal(note))); err != nil {
-		t.Fatal(err)
-	}
-	if got := fmt.Sprint(f.cooldownsOf("tally/one").Hangs()); got != "[{{10 20} 40}]" {
-		t.Errorf("hangs: %s", got)
 	}
 }

@@ -10,8 +10,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/rooms/internal/engine/quarantine"
 	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -64,43 +63,18 @@ func TestQuarantineIsKnownToAllHosts(t *testing.T) {
 		id := wire.RoomID("tally/one")
 		activate(t, a.Host, id, wire.ModeCreate, 0)
 		r := a.table.find(id)
-		for range maxFailures {
+		for range quarantine.MaxFailures {
 			time.Sleep(time.Second)
-			a.Supervisor.quarantine.record(id, time.Now(), true)
+			a.Supervisor.quarantine.Record(id, time.Now(), true)
 		}
 		if err := a.Supervisor.storeNote(t.Context(), r.claim); err != nil {
 			t.Fatal(err)
 		}
 		a.stop()
 		wantCode(t, b.Host, id, wire.ModeJoin, wire.CodeRoomBroken)
-		time.Sleep(failureWindow)
+		time.Sleep(quarantine.Window)
 		activate(t, b.Host, id, wire.ModeJoin, 0)
 	})
-}
-
-func TestNotesOfTheStoreAreBounded(t *testing.T) {
-	f := newQuarantine("")
-	now := time.Now()
-	for i := range maxPoisoned + 100 {
-		f.addPoison("k/a", actor.Poison{Member: 1, N: wire.Input(i)})
-		f.record("k/a", now.Add(time.Duration(i)*time.Second), false)
-	}
-	n := f.noteFor("k/a", now)
-	if raw := must(movesEncoding.Marshal(n)); len(raw) > snapshot.MaxNoteBytes || len(n.Poison) != maxNoted || len(n.Failed) != maxFailures {
-		t.Errorf("note of %d bytes with %d inputs and %d failures", len(raw), len(n.Poison), len(n.Failed))
-	}
-	g := newQuarantine("")
-	if err := g.learnNote("k/a", must(movesEncoding.Marshal(n))); err != nil {
-		t.Fatal(err)
-	}
-	if again := g.noteFor("k/a", now); len(again.Poison) != maxNoted || again.Number <= n.Number {
-		t.Errorf("learned: %+v", again)
-	}
-	for _, bad := range []string{"x", "\xa2\x01\x05\x03\x81\x83\x01\x41\x00\x01"} {
-		if err := g.learnNote("k/b", []byte(bad)); err == nil {
-			t.Errorf("%q was taken", bad)
-		}
-	}
 }
 
 // alarmClock sets a timer for each input, and panics when the one named "bad" fires.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/engine/quarantine"
 	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -28,7 +29,7 @@ func TestLeaveThatFailsIsLeftOut(t *testing.T) {
 				a := start(t, mem, "a#1", k)
 				l, p, first := joined(t, a, "tally/one")
 				last := first
-				for id := range wire.MemberID(maxFailures + 1) {
+				for id := range wire.MemberID(quarantine.MaxFailures + 1) {
 					lost := newPipe(a.Host)
 					q := newPlayer(lost, lost.ear, "tally/one", 9, 200+id)
 					q.attach(t, peer.WhyJoin, wire.Attach{})
@@ -45,7 +46,7 @@ func TestLeaveThatFailsIsLeftOut(t *testing.T) {
 				if r := a.table.find("tally/one"); r == nil || r.claim.Epoch != last.at.Epoch {
 					t.Error("the room failed again")
 				}
-				if a.Supervisor.quarantine.remaining("tally/one", time.Now()) > 0 {
+				if a.Supervisor.quarantine.Remaining("tally/one", time.Now()) > 0 {
 					t.Error("the room is quarantined")
 				}
 			})
@@ -66,7 +67,7 @@ func TestTickThatKeepsPanickingCostsOnlyItsRoom(t *testing.T) {
 	for _, d := range []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()} {
 		synctest.Test(t, func(t *testing.T) {
 			h := start(t, newMemStore(), "a#1", methods.Routed(rooms.Kind{Name: "tally", New: func() rooms.Handler { return &jinxed{} }, Durability: d}))
-			const broken = 2 * kindRooms
+			const broken = 2 * quarantine.KindRooms
 			for i := range broken {
 				id := wire.RoomID(fmt.Sprint("tally/r", i))
 				activate(t, h.Host, id, wire.ModeCreate, 0)
@@ -76,7 +77,7 @@ func TestTickThatKeepsPanickingCostsOnlyItsRoom(t *testing.T) {
 			_, p, _ := joined(t, h, "tally/sound")
 			p.moves(1, 1)
 			p.waitAck(t, 1, 1)
-			if f := h.Supervisor.Failures(); f.Panics < broken || f.Panics+f.Loads > broken*maxFailures {
+			if f := h.Supervisor.Failures(); f.Panics < broken || f.Panics+f.Loads > broken*quarantine.MaxFailures {
 				t.Errorf("failures of %d rooms: %+v", broken, f)
 			}
 		})

@@ -55,7 +55,7 @@ func (r *room) archiveReceipts() {
 	r.archiving = w
 	r.host.table.running.Go(func() {
 		w.done <- r.host.archives.write(r.ctx, r.id, list)
-		r.box.wake()
+		r.box.Wake()
 	})
 }
 

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"time"
 
+	"github.com/limpet-games/limpet/rooms/internal/engine/quarantine"
+	"github.com/limpet-games/limpet/rooms/internal/engine/reminder"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -79,21 +81,20 @@ func (s *Records) CloseLost(ctx context.Context, id wire.RoomID) error {
 }
 
 // ClearFailures stores a room's note again, without the failures that keep the room in quarantine.
-func (s *Records) ClearFailures(ctx context.Context, c snapshot.Claim, raw []byte) error {
-	note, _, err := decodeNote(raw)
-	if err != nil || len(note.Failed) == 0 {
+func (s *Records) ClearFailures(ctx context.Context, c snapshot.Claim, note []byte) error {
+	req, needed, err := quarantine.Lift(c, note)
+	if !needed {
 		return err
 	}
-	note.Number, note.Failed, note.Builds, note.Hangs = note.Number+1, nil, nil, nil
-	result, err := s.claims.notes.Do(ctx, snapshot.NoteRequest{Claim: c, Number: note.Number, Note: must(movesEncoding.Marshal(note))})
+	result, err := s.claims.notes.Do(ctx, req)
 	return cmp.Or(err, result)
 }
 
 // Remind stores a reminder that starts a room at the given time.
 func (s *Records) Remind(ctx context.Context, c snapshot.Claim, at time.Time) error {
-	rem := reminderOf(c)
+	rem := reminder.Of(c)
 	rem.At = at
-	return s.reminders.writer.put(rem).wait(ctx)
+	return s.reminders.writer.Put(rem).Wait(ctx)
 }
 
 // KeepReceipts archives the idempotency keys of a room that is about to be closed, unless they have expired because the room

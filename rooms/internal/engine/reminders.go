@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
 	"github.com/limpet-games/limpet/rooms/internal/engine/reminder"
+	"github.com/limpet-games/limpet/rooms/internal/engine/tasks"
 	"github.com/limpet-games/limpet/rooms/internal/save/batch"
 	"github.com/limpet-games/limpet/rooms/internal/save/recentwrites"
 	"github.com/limpet-games/limpet/snapshot"
@@ -25,7 +27,7 @@ import (
 )
 
 const (
-	remindInterval  = time.Second           // between polls for due reminders
+	remindInterval  = reminder.Interval     // between polls for due reminders
 	backlogInterval = 20 * time.Millisecond // the same while more are due than may start
 	remindAhead     = reminder.Ahead        // a reminder is due this long after its last renewal
 	maxReminded     = 256                   // rooms looked up or started concurrently; running their tasks does not count
@@ -44,29 +46,36 @@ type reminders struct {
 	starter roomStarter
 	loads   *batch.Batcher[wire.RoomID, snapshot.LoadResult]
 
-	build      string // of this program
-	runner     *taskRunner
-	store      snapshot.Reminders
-	polls      *rejections
-	writer     *reminderWriter
-	slots      chan struct{} // one for each room that is looked up or started
-	background backgroundRooms
+	build         string // of this program
+	runner        *tasks.Runner
+	store         snapshot.Reminders
+	polls, writes *rejections
+	writer        *reminder.Writer
+	slots         chan struct{} // one for each room that is looked up or started
+	background    backgroundRooms
 }
 
 func newReminders(cfg *Config, clock *clock.Clock, kinds map[string]*rooms.Kind, table *roomTable, health *StoreHealth,
 	rewrites *recentwrites.Scheduler, starter roomStarter, loads *batch.Batcher[wire.RoomID, snapshot.LoadResult]) *reminders {
 	m := &reminders{
 		cfg: cfg, log: cfg.Log, clock: clock, kinds: kinds, table: table, health: health, starter: starter, loads: loads,
-		runner: newTaskRunner(cfg.Metrics, kinds, cfg.WithholdTask), store: cfg.Store, slots: make(chan struct{}, cfg.maxReminded),
+		store: cfg.Store, slots: make(chan struct{}, cfg.maxReminded),
 	}
 	m.polls = newRejections(cfg.Log, "store rejects polls for reminders: alarms of unloaded rooms do not fire")
 	m.background.maxRooms, m.background.all = cfg.MaxRooms, map[*room]*expiry{}
 	m.build = cmp.Or(cfg.build, version.Build())
-	m.writer = newReminderWriter(m.store, m.now, health.shards.Load, rewrites, cfg.Log)
+	m.writes = newRejections(cfg.Log, "store rejects reminders: rooms with new alarms, tasks or messages are not saved")
+	m.writer = reminder.NewWriter(reminder.WriterConfig{
+		Store: m.store, Now: m.now, Outage: health.shards.Load, Rewrites: rewrites, Backoff: storeBackoff, Noted: m.writes.note,
+	})
+	m.runner = tasks.NewRunner(tasks.Config{
+		Kinds: kinds, Withhold: cfg.WithholdTask, Reminders: m.writer, Context: table.runCtx, Go: table.running.Go,
+		Log: cfg.Log, Metrics: cfg.Metrics,
+	})
 	factory{cfg.Metrics}.add(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "limpet_task_reminders", Help: "Task reminders that this host renews, or retains to rewrite after a store" +
 			" rollback.",
-	}, func() float64 { return float64(m.writer.len()) }))
+	}, func() float64 { return float64(m.writer.Len()) }))
 	return m
 }
 
@@ -164,10 +173,10 @@ func (m *reminders) takeDue(ctx context.Context, k *rooms.Kind) (full bool) {
 		}
 		m.slots <- struct{}{}
 		m.table.running.Go(func() {
-			over := m.writer.current(&r) && m.resume(ctx, r) && m.health.trusts(r.Room)
+			over := m.writer.Current(&r) && m.resume(ctx, r) && m.health.trusts(r.Room)
 			<-m.slots
 			if over {
-				m.finish(ctx, k, r)
+				m.runner.Finish(ctx, k, r, slog.New(zerolog.NewSlogHandler(m.log.Hook(tag{room: r.Room}))))
 			}
 		})
 	}
@@ -252,8 +261,8 @@ func (m *reminders) start(ctx context.Context, id wire.RoomID) error {
 		if live == nil && pending == nil {
 			m.background.add(r)
 		}
-		r.reminded.stale.Store(true)
-		r.box.wake()
+		r.reminded.MayBeStale()
+		r.box.Wake()
 	}
 	return nil
 }

@@ -50,5 +50,5 @@ func (r *rejections) check() error {
 
 // CheckReminders returns the store's error while it keeps rejecting the writes or polls of reminders, and otherwise nil.
 func (h *Host) CheckReminders() error {
-	return cmp.Or(h.reminders.writer.rejections.check(), h.reminders.polls.check())
+	return cmp.Or(h.reminders.writes.check(), h.reminders.polls.check())
 }

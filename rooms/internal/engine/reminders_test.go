@@ -15,7 +15,6 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/save"
-	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/test/support/memstore"
 	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
@@ -133,7 +132,7 @@ func TestTasksSurviveRollback(t *testing.T) {
 					if name == "everything" {
 						time.Sleep(comeBackWithin)
 					}
-					if n := h.reminders.writer.len(); n != 0 {
+					if n := h.reminders.writer.Len(); n != 0 {
 						t.Errorf("%d reminders stay in memory", n)
 					}
 				})
@@ -263,7 +262,7 @@ func TestReplacedCopyLeavesTasksAlone(t *testing.T) {
 				c.kind.Grace = time.Minute
 				a, b := c.start("a#1"), c.start("b#1")
 				_, p, _ := joined(t, a.node, "tally/one")
-				a.table.find("tally/one").reminded.stale.Store(true) // as in a restored room
+				a.table.find("tally/one").reminded.MayBeStale() // as in a restored room
 				a.refuse()
 				time.Sleep(3 * time.Second)
 				p.input(1, tt.replaced)
@@ -426,28 +425,6 @@ func TestTaskAfterResultDoesNotDegradeRoom(t *testing.T) {
 		}
 		if n := value(t, h.registry, "limpet_journal_degraded_total"); n != 0 {
 			t.Errorf("the room gave up its journal %v times", n)
-		}
-	})
-}
-
-func TestRememberedRemindersAreBounded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newTaskCluster(t, rooms.Journal())
-		h := c.start("a#1")
-		h.intercept(func(op string, do func()) error {
-			if op != "Remind" { // which would copy the data
-				do()
-			}
-			return nil
-		})
-		const fit = maxReminderMemory / snapshot.MaxReminderBytes
-		data := make([]byte, snapshot.MaxReminderBytes-reminderOverhead)
-		for n := range fit + 10 {
-			h.reminders.writer.put(snapshot.Reminder{Room: "other/one", Incarnation: wire.Incarnation(n + 1), At: time.Now().Add(time.Hour), Data: data})
-		}
-		time.Sleep(2 * remindInterval)
-		if n := h.reminders.writer.len(); n != fit {
-			t.Errorf("%d reminders are in memory, want %d", n, fit)
 		}
 	})
 }

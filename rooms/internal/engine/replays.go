@@ -8,6 +8,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/base/cluster/clock"
 	"github.com/limpet-games/limpet/internal/base/cluster/history"
+	"github.com/limpet-games/limpet/rooms/internal/engine/quarantine"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -19,13 +20,13 @@ var errNotPassedOn = &wire.Error{Code: wire.CodeUnavailable, RetryMS: 200, Text:
 // for concurrent use.
 type replays struct {
 	cfg        *Config
-	quarantine *quarantine
+	quarantine *quarantine.Table
 	clock      *clock.Clock
 	table      *roomTable
 	claims     *claimer
 }
 
-func newReplays(cfg *Config, q *quarantine, clock *clock.Clock, table *roomTable, claims *claimer) *replays {
+func newReplays(cfg *Config, q *quarantine.Table, clock *clock.Clock, table *roomTable, claims *claimer) *replays {
 	return &replays{cfg: cfg, quarantine: q, clock: clock, table: table, claims: claims}
 }
 
@@ -43,7 +44,7 @@ func (p *replays) release(c snapshot.Claim, to *directory.Node) error {
 
 // report reports a replay that has diverged from what the build writer had done.
 func (p *replays) report(id wire.RoomID, writer, where string) {
-	writer, build := cmp.Or(writer, "unknown"), p.quarantine.build
+	writer, build := cmp.Or(writer, "unknown"), p.quarantine.Build()
 	p.cfg.Log.Error().Str("room", string(id)).Str("at", where).Str("journal_build", writer).Str("build", build).
 		Msg("journal replay diverged: an earlier release has stored events without results, and this build handles them differently")
 	p.cfg.recordEvent(history.RoomFailed, id, fmt.Sprintf("the replay of %s by build %s diverged from build %s %s", id, build, writer, where))

@@ -17,6 +17,9 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
+	"github.com/limpet-games/limpet/rooms/internal/engine/mailbox"
+	"github.com/limpet-games/limpet/rooms/internal/engine/quarantine"
+	"github.com/limpet-games/limpet/rooms/internal/engine/tasks"
 	"github.com/limpet-games/limpet/rooms/internal/save"
 	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
 	"github.com/limpet-games/limpet/snapshot"
@@ -131,12 +134,12 @@ func (h *Host) prepare(k rooms.Kind, c snapshot.Claim, from startState, now time
 		Creator: actor.Creator{Member: from.made.Creator.Member, Player: from.made.Creator.Player},
 		Host:    string(h.cfg.Node), Log: slog.New(zerolog.NewSlogHandler(h.log.Hook(tag{room: c.Room}))), Seed: seed(),
 		Saved: from.body, Age: from.age, Time: later(h.clock.At(now),
-			from.at), MigrationState: from.migrationState, MaxTransit: from.maxTransit, Poisoned: h.Supervisor.quarantine.poisonOf(c.Room),
+			from.at), MigrationState: from.migrationState, MaxTransit: from.maxTransit, Poisoned: h.Supervisor.quarantine.PoisonOf(c.Room),
 		StateVersion: from.version, Writes: func() uint32 { return h.Versions.Written(*kind) },
 		Journal: from.journal.Entries, JournalBase: from.journal.Base, Progress: from.progress.note,
-		Cooldowns: h.Supervisor.quarantine.cooldownsOf(c.Room), Survived: h.survivalReporter(kind, c.Room),
-		Rewind: h.Supervisor.quarantine.rewindOf(c.Room), Aliases: &h.metrics.kinds[k.Name].aliases,
-		Calls: p.calls, PerUser: h.Versions.perUser, Build: h.Supervisor.quarantine.build,
+		Cooldowns: h.Supervisor.quarantine.CooldownsOf(c.Room), Survived: h.survivalReporter(kind, c.Room),
+		Rewind: h.Supervisor.quarantine.RewindOf(c.Room), Aliases: &h.metrics.kinds[k.Name].aliases,
+		Calls: p.calls, PerUser: h.Versions.perUser, Build: h.Supervisor.quarantine.Build(),
 		WasStored: from.seq > 0, Lost: &p.lost, Builds: h.builds, HidesOutages: h.cfg.Nodes != nil, Pulses: h.cfg.Nodes != nil,
 	}, now)
 	p.moved = h.holdMoved(k, c, from, len(p.lost) > 0)
@@ -167,7 +170,7 @@ func (h *Host) begin(k rooms.Kind, g grant, p prepared, from startState, now tim
 	}()
 	if err := a.Begin(g.Claim.Epoch, now); err != nil {
 		if call, ok := a.FailedAtStart(); ok {
-			h.Supervisor.quarantine.blame(g.Claim.Room, call)
+			h.Supervisor.quarantine.Blame(g.Claim.Room, call)
 			err = callFailedError{err}
 		}
 		return nil, err
@@ -178,16 +181,17 @@ func (h *Host) begin(k rooms.Kind, g grant, p prepared, from startState, now tim
 	r = &room{
 		host: h, id: g.Claim.Room, kind: h.kinds[k.Name], claim: g.Claim, holder: g.holder,
 		metrics: h.metrics.kinds[k.Name],
-		box:     newMailbox(k.Mailbox, h.cfg.MailboxBytes, k.MaxMembers),
+		box:     mailbox.New[event, inputSender](&h.table.queue, k.Mailbox, h.cfg.MailboxBytes, k.MaxMembers),
 		done:    make(chan struct{}),
 		ports:   map[*port]struct{}{},
 		began:   now, actor: a, calls: p.calls, measures: a.Measures(),
 	}
 	if a.WaitingTasks() > 0 || len(k.Tasks) > 0 {
-		r.tasks = new(taskState)
+		r.tasks = new(tasks.Set)
 	}
-	if r.tasks != nil || a.Needs().Unsettled || a.Lasting() || a.ReloadedWithMembers() { // a previous instance may have left a reminder
-		r.reminded.stale.Store(!g.Created || from.body != nil)
+	hadReminder := r.tasks != nil || a.Needs().Unsettled || a.Lasting() || a.ReloadedWithMembers()
+	if hadReminder && (!g.Created || from.body != nil) { // a previous instance may have left it
+		r.reminded.MayBeStale()
 	}
 	r.suspended = time.Duration(h.heartbeat.slept.Load())
 	if from.body != nil || len(from.journal.Entries) > 0 {
@@ -195,7 +199,7 @@ func (h *Host) begin(k rooms.Kind, g grant, p prepared, from startState, now tim
 	}
 	r.createdBy = from.made.By
 	r.save.Init(h.saves, now, save.Instance{
-		Claim: &r.claim, Room: a, Owner: r, Wake: r.box.wake,
+		Claim: &r.claim, Room: a, Owner: r, Wake: r.box.Wake,
 		Seq: from.seq, Bytes: p.bytes, StoredBytes: cmp.Or(len(g.Data), len(from.body)), Journal: from.journal,
 	})
 	if why := a.Diverged(); why != "" {
@@ -205,7 +209,7 @@ func (h *Host) begin(k rooms.Kind, g grant, p prepared, from startState, now tim
 	if k.Durability.Journaled() {
 		r.status.durable = new(durableListing)
 	}
-	r.timer.Timer = h.cfg.Alarms.NewFunc(r.ring) // the first step arms it
+	r.box.Connect(&r.timer, h.cfg.Alarms) // the first step arms it
 	return r, nil
 }
 
@@ -231,7 +235,7 @@ func LoadStored(kinds map[string]rooms.Kind, room wire.RoomID, l snapshot.LoadRe
 		Journal: c.Journal.Entries, JournalBase: c.Journal.Base, Offline: true, Trace: trace, Lost: lost,
 		PerUser: func(kind string) bool { return kinds[kind].PerUser },
 	}
-	if _, cfg.Poisoned, err = decodeNote(l.Note); err != nil {
+	if cfg.Poisoned, err = quarantine.PoisonIn(l.Note); err != nil {
 		return nil, err
 	}
 	if l.Data != nil {

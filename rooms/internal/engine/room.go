@@ -10,6 +10,13 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/engine/claim"
+	"github.com/limpet-games/limpet/rooms/internal/engine/idle"
+	"github.com/limpet-games/limpet/rooms/internal/engine/mailbox"
+	"github.com/limpet-games/limpet/rooms/internal/engine/pacing"
+	"github.com/limpet-games/limpet/rooms/internal/engine/reminder"
+	"github.com/limpet-games/limpet/rooms/internal/engine/seats"
+	"github.com/limpet-games/limpet/rooms/internal/engine/tasks"
 	"github.com/limpet-games/limpet/rooms/internal/save"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -24,7 +31,7 @@ type room struct {
 	kind        *rooms.Kind
 	claim       snapshot.Claim // has the instance's epoch and incarnation
 	holder      snapshot.Holder
-	box         *mailbox
+	box         *eventBox
 	metrics     *kindMetrics
 	began       time.Time
 	lastUsed    wire.Incarnation // for its mark, in unused_marks.go; 0 if it gets none
@@ -37,31 +44,30 @@ type room struct {
 	measures    bool // its code reports custom numbers
 
 	// Owned by the room's loop. The comments name the file that handles each field.
-	usage      usage       // unused.go
-	actor      *actor.Room // the room's logic and state
-	ports      map[*port]struct{}
-	in         intake        // loop.go
-	out        outbox        // outbox.go
-	save       save.Saver    // saving.go
-	close      *closeRequest // closing.go; nil until the room closes
-	reserved   reservedSeats // seats.go
-	tasks      *taskState    // tasks.go; nil if there can be none
-	reminded   reminderState // reminders_room.go
-	messages   *messageState // messages.go; nil until needed
-	stats      roomStats     // stats.go
-	archiving  *archiveWrite // receipts.go; nil unless one is in flight
-	pacing     *pacing       // pacing.go; nil unless it ticks often
-	commands   []*roomCommand
-	timer      roomTimer           // sleep.go
-	emptySince time.Time           // zero while there is a member or a seat reservation
-	suspended  time.Duration       // machine suspend time that the actor has been told about
-	movedTo    *directory.Location // nil unless it has migrated away
-	rev        uint64              // revision of the listing for matchmaking
+	actor     *actor.Room // the room's logic and state
+	ports     map[*port]struct{}
+	in        intake          // loop.go
+	out       outputBox       // outbox.go
+	save      save.Saver      // saving.go
+	close     *closeRequest   // closing.go; nil until the room closes
+	reserved  seats.Reserved  // seats.go
+	tasks     *tasks.Set      // reminders_room.go; nil if there can be none
+	reminded  reminder.Keeper // reminders_room.go
+	messages  *messageState   // messages.go; nil until needed
+	stats     roomStats       // stats.go
+	archiving *archiveWrite   // receipts.go; nil unless one is in flight
+	pacing    *pacing.Pacer   // pacing.go; nil unless it ticks often
+	commands  []*roomCommand
+	timer     mailbox.Timer       // sleep.go
+	idle      idle.Watch          // empty.go, unused.go
+	suspended time.Duration       // machine suspend time that the actor has been told about
+	movedTo   *directory.Location // nil unless it has migrated away
+	rev       uint64              // revision of the listing for matchmaking
 
 	// Read by other goroutines.
-	claimed claimState  // claim_state.go
-	moving  atomic.Bool // a migration has been requested
-	checked atomic.Bool // a check whether it was superseded is in flight
+	claimed claim.Tracker // claim_state.go
+	moving  atomic.Bool   // a migration has been requested
+	checked atomic.Bool   // a check whether it was superseded is in flight
 	status  status
 	calls   *callWatch
 }
@@ -75,11 +81,17 @@ type intake struct {
 	answers  bool  // the outbox has output that an event produced
 	answered bool  // an input has produced output immediately, since the last call of pace
 
-	resends *resends // nil unless inputs were dropped
+	resends mailbox.Resends[event, inputSender]
 }
 
-// post puts one of the host's own events into the room's mailbox.
-func (r *room) post(ev event) { r.box.putInternal(ev) }
+// post puts one of the host's own events into the room's mailbox. There is at most one per kind, plus the commands in
+// flight.
+func (r *room) post(ev event) {
+	if ev.eventData == nil {
+		ev.eventData = new(eventData)
+	}
+	r.box.Post(ev)
+}
 
 func (r *room) location() directory.Location {
 	return directory.Location{

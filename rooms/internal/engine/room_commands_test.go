@@ -122,14 +122,13 @@ func TestUsersAreExpelledFromAllRooms(t *testing.T) {
 			t.Errorf("an address is expelled from %v, %v", from, err)
 		}
 		ending := a.table.find(all[1])
-		ending.claimed.state.Store(uint32(claim.Ended))
+		ending.claimed.On(ending.id, claim.End)
 		if _, err := a.admin().Expel(t.Context(), map[string]string{"ann": "out"}); err != nil {
 			t.Errorf("while a room of others ends: %v", err)
 		}
 		if _, err := a.admin().Expel(t.Context(), map[string]string{"bob": "out"}); err == nil {
 			t.Error("a room may have taken the user elsewhere, and nobody is told")
 		}
-		ending.claimed.state.Store(uint32(claim.Held))
 		closed.Store(true)
 		if got := attach(all[2], "ann", 300); got.kind != peer.KindRefused || got.code != wire.CodeUnauthorized || got.text != "banned" {
 			t.Errorf("one who may not attach: %v", got)

@@ -24,7 +24,7 @@ func (h *Host) newSaves() *save.Service {
 		Repeat: func(id wire.RoomID) {
 			if r := h.table.find(id); r != nil {
 				r.save.RequestRepeat()
-				r.box.wake()
+				r.box.Wake()
 			}
 		},
 		RepeatAll: func() {
@@ -69,13 +69,13 @@ func (r *room) StoreDown() bool {
 
 // AnnounceAcks implements save.Owner.
 func (r *room) AnnounceAcks(now time.Time, running bool) {
-	if len(r.out.items) == 0 || !r.host.lease.Valid() {
+	if r.out.Len() == 0 || !r.host.lease.Valid() {
 		r.actor.StoreRunning(now, running)
 		return
 	}
 	// This notice does not depend on the journal, and must not wait for the store.
 	held := r.out
-	r.out = outbox{}
+	r.out = outputBox{}
 	r.actor.StoreRunning(now, running)
 	r.flush()
 	r.out = held
@@ -85,7 +85,7 @@ func (r *room) AnnounceAcks(now time.Time, running bool) {
 func (r *room) heed(v save.Verdict) error {
 	switch v {
 	case save.Fenced:
-		if r.onClaim(claim.Fenced) == claim.Stop {
+		if r.claimed.On(r.id, claim.Fenced) == claim.Stop {
 			return errFenced
 		}
 	case save.Lost:
@@ -111,7 +111,7 @@ func (r *room) awaitJournal() (stays, over error) {
 	if !r.save.HasJournal() {
 		return nil, nil
 	}
-	defer r.box.wake() // other wake-ups are handled later
+	defer r.box.Wake() // other wake-ups are handled later
 	late := time.NewTimer(journalTimeout)
 	defer late.Stop()
 	for {
@@ -128,7 +128,7 @@ func (r *room) awaitJournal() (stays, over error) {
 			return nil, nil
 		}
 		select {
-		case <-r.box.ready():
+		case <-r.box.Ready():
 		case <-late.C:
 			return errors.New("timed out writing the room's journal"), nil
 		case <-r.ctx.Done():
@@ -142,7 +142,7 @@ func (r *room) storeFirst(req snapshot.SaveRequest) error {
 	ctx, cancel := context.WithTimeout(r.host.table.runCtx(), storeTimeout)
 	defer cancel()
 	r.remind(time.Now()) // for what Start and Configure have begun
-	err := r.reminded.write.wait(ctx)
+	err := r.reminded.Wait(ctx)
 	if err == nil {
 		err = r.save.StoreFirst(req, storeTimeout)
 	}

@@ -5,115 +5,9 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/internal/base/peer"
-	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/engine/mailbox"
 	"github.com/limpet-games/limpet/wire"
 )
-
-// reservedSeats holds the seat reservations of matchmaking. The room's loop owns them, and they end with the instance.
-// They exceed the free seats only if the room lowers its limit.
-// Seats named in tokens are separate, and belong to package actor.
-type reservedSeats struct {
-	held  map[wire.MemberID]seatReservation
-	own   int32     // seats that only their own member can take
-	group int32     // seats for group members, who join by name
-	next  time.Time // when the first reservation expires; zero if there is none
-
-	founder wire.MemberID // see peer.SeatFounder; 0 if there is none
-}
-
-type seatReservation struct {
-	until time.Time
-	own   int32 // 1 until the member has joined
-	group int32
-}
-
-func (s *reservedSeats) taken() int { return int(s.own + s.group) }
-
-// expire releases the expired reservations.
-func (s *reservedSeats) expire(now time.Time) {
-	if s.next.IsZero() || now.Before(s.next) {
-		return
-	}
-	s.next = time.Time{}
-	for id, h := range s.held {
-		if !now.Before(h.until) {
-			s.remove(id, h)
-		} else {
-			s.next = earliest(s.next, h.until)
-		}
-	}
-}
-
-func (s *reservedSeats) remove(id wire.MemberID, h seatReservation) {
-	s.own -= h.own
-	s.group -= h.group
-	delete(s.held, id)
-}
-
-// reserve reserves seats for a member, replacing its previous reservation.
-func (s *reservedSeats) reserve(now time.Time, id wire.MemberID, group int) {
-	if s.held == nil {
-		s.held = map[wire.MemberID]seatReservation{}
-	}
-	s.remove(id, s.held[id])
-	h := seatReservation{until: now.Add(directory.ReservedFor), own: 1, group: int32(group)}
-	s.held[id] = h
-	s.own += h.own
-	s.group += h.group
-	s.next = earliest(s.next, h.until)
-}
-
-// admit returns an error if a new member cannot take a seat. It may take its own, or one that is not reserved for
-// another member. A repeated join needs none, nor does a spectator.
-func (s *reservedSeats) admit(now time.Time, room *actor.Room, a *peer.Attach) *wire.Error {
-	s.expire(now)
-	if a.Why != peer.WhyJoin || peer.IsSpectator(a.Member) || len(s.held) == 0 || room.Knows(a.Member) {
-		return nil
-	}
-	h, sent := s.held[a.Member]
-	if sent && h.own > 0 {
-		s.own--
-		if h.own = 0; h.group == 0 {
-			delete(s.held, a.Member)
-		} else {
-			s.held[a.Member] = h
-		}
-		return nil
-	}
-	l := room.Listing()
-	if l.Members+l.Expected+int(s.own) >= l.Max {
-		return &wire.Error{Code: wire.CodeRoomFull, RetryMS: uint32(max(s.next.Sub(now), time.Millisecond).Milliseconds()),
-			Text: "the remaining seats are reserved"}
-	}
-	if l.Members+l.Expected+s.taken() >= l.Max {
-		s.useGroup()
-	}
-	return nil
-}
-
-// releaseRefused releases the seats of a group whose first member has not been admitted.
-func (s *reservedSeats) releaseRefused(room *actor.Room, id wire.MemberID) {
-	if h, ok := s.held[id]; ok && room.Member(rooms.MemberID(id)) == nil && !room.Needs().Undecided {
-		s.remove(id, h)
-	}
-}
-
-// useGroup consumes one seat that is reserved for a group member.
-func (s *reservedSeats) useGroup() {
-	for id, h := range s.held {
-		if h.group == 0 {
-			continue
-		}
-		h.group--
-		s.group--
-		if s.held[id] = h; h.own+h.group == 0 {
-			delete(s.held, id)
-		}
-		return
-	}
-}
 
 // reserveRequest is a seat reservation request, which the room's loop handles.
 type reserveRequest struct {
@@ -134,14 +28,14 @@ func (h *Host) Reserve(ctx context.Context, want directory.Reservation) (directo
 		return directory.OpenRoom{}, notThere
 	}
 	b := &reserveRequest{want: want, answer: make(chan reserveAnswer, 1)}
-	switch v, first := r.box.put(event{kind: evReserve, eventData: &eventData{reserve: b}}, nil); {
-	case v == gone:
+	switch v, first := r.box.PutControl(event{kind: evReserve, eventData: &eventData{reserve: b}}); {
+	case v == mailbox.Gone:
 		return directory.OpenRoom{}, notThere
-	case v != queued:
+	case v != mailbox.Queued:
 		return directory.OpenRoom{}, &wire.Error{Code: wire.CodeBusy, RetryMS: 200, Text: "too many matchmaking " +
 			"requests for the room"}
 	case first:
-		r.box.wake()
+		r.box.Wake()
 	}
 	select {
 	case a := <-b.answer:
@@ -156,10 +50,9 @@ func (h *Host) Reserve(ctx context.Context, want directory.Reservation) (directo
 
 // reserve handles a seat reservation against the room's current state.
 func (r *room) reserve(now time.Time, b *reserveRequest) {
-	r.reserved.expire(now)
+	r.reserved.Expire(now)
 	l, f := r.actor.Listing(), &b.want.Filter
-	mine := r.reserved.held[b.want.Member]
-	free := l.Max - l.Members - l.Expected - r.reserved.taken() + int(mine.own+mine.group)
+	free := l.Max - l.Members - l.Expected - r.reserved.Taken() + r.reserved.Of(b.want.Member)
 	before := r.openRoom(now, l, l.Max-l.Members-free, r.rev)
 	var err error
 	switch {
@@ -173,12 +66,12 @@ func (r *room) reserve(now time.Time, b *reserveRequest) {
 	case b.want.WantsCompany && before.Strands(f.Places()):
 		err = wire.Refuse(wire.CodeRoomFull, "all members are disconnected")
 	default:
-		r.reserved.reserve(now, b.want.Member, f.Places()-1)
+		r.reserved.Reserve(now, b.want.Member, f.Places()-1)
 	}
 	r.rev++
 	r.status.mu.Lock()
 	l = r.withoutUnstoredLocked(l)
 	r.status.mu.Unlock()
-	o := r.openRoom(now, l, r.reserved.taken()+l.Expected, r.rev)
+	o := r.openRoom(now, l, r.reserved.Taken()+l.Expected, r.rev)
 	b.answer <- reserveAnswer{o, err}
 }

@@ -26,30 +26,9 @@ func (r *room) offerSeat(now time.Time, p *port, a *peer.Attach) bool {
 	}
 	response := r.actor.OfferSeat(now, p, a)
 	if response == reason.HeldSeat {
-		r.reserved.remove(a.Member, r.reserved.held[a.Member])
+		r.reserved.Release(a.Member)
 	}
 	return response != reason.None
-}
-
-// checkSeat returns an error if a join cannot have a seat. It clears peer.SeatExisting if an earlier attempt of the join
-// has got half way: it has created the room, has a reservation, or waits for the admit function.
-func (r *room) checkSeat(now time.Time, a *peer.Attach) *wire.Error {
-	founds := a.Seat.Has(peer.SeatFounder)
-	if a.Seat.Has(peer.SeatExisting) {
-		r.reserved.expire(now)
-		mayHaveCreated := founds && r.usage == unused && r.createdBy == ""
-		if !mayHaveCreated && r.reserved.held[a.Member].own == 0 && !r.actor.IsApplicant(a.Member) {
-			return nil
-		}
-		a.Seat &^= peer.SeatExisting
-	}
-	if founds {
-		if r.reserved.founder != 0 && r.reserved.founder != a.Member {
-			return wire.Refuse(wire.CodeRoomExists, "room exists")
-		}
-		r.reserved.founder = a.Member
-	}
-	return r.reserved.admit(now, r.actor, a)
 }
 
 // SeatsOf returns a user's seats in the live rooms of a kind. If user is empty, it returns those of the member, for which it

@@ -3,7 +3,6 @@ package engine
 import (
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/base/peer"
@@ -63,26 +62,4 @@ func TestSeatsAreReserved(t *testing.T) {
 			t.Errorf("a room that is not here: %v", err)
 		}
 	})
-}
-
-func TestGroupSeatsAreForWhoJoinsByName(t *testing.T) {
-	now := time.Now()
-	var s reservedSeats
-	s.reserve(now, 1, 2)
-	if s.taken() != 3 || s.own != 1 {
-		t.Fatalf("%+v", s)
-	}
-	s.useGroup()
-	s.reserve(now.Add(time.Second), 2, 0)
-	if s.taken() != 3 || !s.next.Equal(now.Add(directory.ReservedFor)) {
-		t.Errorf("%+v", s)
-	}
-	s.expire(now.Add(directory.ReservedFor))
-	if s.taken() != 1 || s.next.IsZero() {
-		t.Errorf("after the first ended: %+v", s)
-	}
-	s.expire(now.Add(time.Hour))
-	if s.taken() != 0 || len(s.held) != 0 || !s.next.IsZero() {
-		t.Errorf("after all: %+v", s)
-	}
 }

@@ -14,8 +14,8 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/cluster/history"
 	"github.com/limpet-games/limpet/internal/base/peer"
-	"github.com/limpet-games/limpet/internal/base/sys/timer"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/engine/mailbox"
 	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -29,18 +29,18 @@ func awakeRooms(t *testing.T, h *node) (n int) {
 		t.Fatal("a room has a goroutine between its steps")
 	}
 	for _, r := range h.table.all() {
-		r.box.mu.Lock()
+		r.box.Len() // its lock orders this read after the room's last step
 		if r.calls.labels != nil {
 			n++
 		}
-		r.box.mu.Unlock()
+		r.box.Len() // and before the next
 	}
 	return n
 }
 
 func fallAsleep(t *testing.T, h *node) {
 	t.Helper()
-	time.Sleep(3 * sleepAfter)
+	time.Sleep(3 * mailbox.SleepAfter)
 	if n := awakeRooms(t, h); n != 0 {
 		t.Fatalf("%d rooms with nothing to do are awake", n)
 	}
@@ -62,12 +62,12 @@ func TestQuietRoomHoldsNoBuffers(t *testing.T) {
 		if r == nil || r.claim.Epoch != first.at.Epoch {
 			t.Fatal("the copy has not lasted")
 		}
-		if cap(r.box.next.events)+cap(r.in.batch.events)+cap(r.out.bytes)+cap(r.status.members.places) > 0 {
+		if cap(r.in.batch.Entries)+cap(r.box.Take(eventBatch{}).Entries)+cap(r.out.Items())+cap(r.status.members.places) > 0 {
 			t.Error("it keeps buffers, or a list of its members")
 		}
 		joined(t, h, "ticking/one")
 		for range 30 {
-			time.Sleep(sleepAfter/3 + time.Millisecond)
+			time.Sleep(mailbox.SleepAfter/3 + time.Millisecond)
 			if n := awakeRooms(t, h); n != 1 {
 				t.Fatalf("%d awake with a room that ticks", n)
 			}
@@ -81,7 +81,7 @@ func TestRoomWithInputsStaysAwake(t *testing.T) {
 		_, p, _ := joined(t, h, "fleeting/one")
 		for n := range 10 {
 			p.moves(n+1, n+1)
-			time.Sleep(sleepAfter - time.Millisecond)
+			time.Sleep(mailbox.SleepAfter - time.Millisecond)
 			if awakeRooms(t, h) != 1 {
 				t.Fatalf("asleep after input %d", n+1)
 			}
@@ -98,9 +98,9 @@ func TestRoomsFallAsleepTogether(t *testing.T) {
 		time.Sleep(untilWholeSecond(time.Now()))
 		for _, r := range h.table.all() {
 			time.Sleep(300 * time.Millisecond)
-			r.box.wake()
+			r.box.Wake()
 		}
-		time.Sleep(sleepAfter + untilWholeSecond(time.Now()) - time.Millisecond)
+		time.Sleep(mailbox.SleepAfter + untilWholeSecond(time.Now()) - time.Millisecond)
 		before := awakeRooms(t, h)
 		time.Sleep(time.Millisecond)
 		if after := awakeRooms(t, h); before != 2 || after != 0 {
@@ -121,8 +121,8 @@ func TestInputMeetsARoomThatFallsAsleep(t *testing.T) {
 		r := h.table.find("fleeting/one")
 		for n := 1; n <= inputs; n++ {
 			fallAsleep(t, h)
-			r.box.wake()
-			time.Sleep(sleepAfter + untilWholeSecond(time.Now()))
+			r.box.Wake()
+			time.Sleep(mailbox.SleepAfter + untilWholeSecond(time.Now()))
 			l.forget()
 			p.moves(n, n)
 			h.admin().Players(func(string) bool { return true }, 1)
@@ -151,7 +151,7 @@ func TestSleepingRoomKeepsItsTimers(t *testing.T) {
 		var samples atomic.Int64
 		h.metrics.kinds["napper"].lateness = prometheus.ObserverFunc(func(float64) { samples.Add(1) })
 		l, p, _ := joined(t, h, "napper/one")
-		for i, d := range []time.Duration{time.Minute, shortPause + time.Millisecond, shortPause, sleepAfter / 2} {
+		for i, d := range []time.Duration{time.Minute, mailbox.ShortPause + time.Millisecond, mailbox.ShortPause, mailbox.SleepAfter / 2} {
 			l.forget()
 			due := time.Now().Add(d)
 			p.input(wire.Input(i+1), d.String())
@@ -173,36 +173,19 @@ func TestSleepingRoomKeepsItsTimers(t *testing.T) {
 	})
 }
 
-// Each ring brings a step, and with it a call of the game's Measure.
-func TestTimerOfARoomThatMayNotSleepRingsOnlyWhenDue(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		rang := make(chan time.Time, 1)
-		rt := roomTimer{Timer: (*timer.Clock)(nil).NewFunc(func() { rang <- time.Now() })}
-		rt.set(time.Now(), time.Now().Add(time.Millisecond), false)
-		rt.set(time.Now(), time.Time{}, false)
-		if time.Sleep(time.Hour); len(rang) > 0 {
-			t.Error("it rang with nothing due")
-		}
-		due := time.Now().Add(time.Hour)
-		rt.set(time.Now(), due, false)
-		if at := <-rang; !at.Equal(due) {
-			t.Errorf("it rang %s early", due.Sub(at))
-		}
-	})
-}
-
 // A timer can fire while a step sets it again.
 func TestEarlyRingLosesNoDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := start(t, newMemStore(), "a#1", methods.Routed(rooms.Kind{Name: "napper", Durability: rooms.None(),
 			New: func() rooms.Handler { return &napper{} }}))
 		l, p, _ := joined(t, h, "napper/one")
-		for i, d := range []time.Duration{time.Minute, shortPause} {
+		for i, d := range []time.Duration{time.Minute, mailbox.ShortPause} {
 			l.forget()
 			p.input(wire.Input(i+1), d.String())
 			for range 3 {
 				time.Sleep(d / 100)
-				h.table.find("napper/one").ring()
+				r := h.table.find("napper/one")
+				r.box.Ring(&r.timer)
 			}
 			time.Sleep(d - 3*(d/100))
 			if synctest.Wait(); len(l.messages(7)) != 1 {
@@ -226,7 +209,7 @@ func TestOperatorsFindMembersOfASleepingRoom(t *testing.T) {
 		}
 		l.send(peer.KindDetach, peer.AppendDetach(nil, p.who))
 		fallAsleep(t, h)
-		if got := h.admin().Players(anybody, 10); len(got) != 1 || got[0].Connected || got[0].Away != 3*sleepAfter.Seconds() {
+		if got := h.admin().Players(anybody, 10); len(got) != 1 || got[0].Connected || got[0].Away != 3*mailbox.SleepAfter.Seconds() {
 			t.Errorf("members after a drop: %+v", got)
 		}
 		time.Sleep(h.kinds["tally"].Grace)
@@ -260,4 +243,9 @@ func TestSleepingRoomEnds(t *testing.T) {
 			})
 		})
 	}
+}
+
+// untilWholeSecond returns the time until rooms next fall asleep.
+func untilWholeSecond(now time.Time) time.Duration {
+	return now.Truncate(time.Second).Add(time.Second).Sub(now)
 }

@@ -58,7 +58,7 @@ func (r *room) publish() {
 	}
 	listing = r.withoutUnstoredLocked(listing)
 	r.rev++
-	s.reserved, s.rev = r.reserved.taken()+listing.Expected, r.rev
+	s.reserved, s.rev = r.reserved.Taken()+listing.Expected, r.rev
 	s.listing, s.connected, s.saves, s.changed = listing, connected, r.save.Seq(), r.save.UnsavedSince()
 	s.watching, s.lasting = int32(r.actor.Spectators()), r.actor.Lasting()
 	s.refused, s.bytes = r.save.IsRejected(), r.save.Bytes()

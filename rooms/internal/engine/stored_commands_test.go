@@ -8,6 +8,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/engine/quarantine"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -85,8 +86,8 @@ func TestClosingABrokenRoomLiftsItsQuarantine(t *testing.T) {
 		for _, id := range []wire.RoomID{"tally/a", "tally/b", "tally/c"} {
 			all = append(all, id)
 			wantCode(t, h.Host, id, wire.ModeJoinOrCreate, wire.CodeRoomBroken)
-			for i := range maxFailures {
-				h.Supervisor.quarantine.record(id, time.Now().Add(time.Duration(i)*time.Second), true)
+			for i := range quarantine.MaxFailures {
+				h.Supervisor.quarantine.Record(id, time.Now().Add(time.Duration(i)*time.Second), true)
 			}
 		}
 		broken = false

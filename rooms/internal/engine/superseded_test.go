@@ -104,7 +104,7 @@ func TestSupersededIgnoresWhatIsNoNews(t *testing.T) {
 		"a lower epoch":    {above: -1, from: "b#1"},
 		"its own epoch":    {above: 0, from: "b#1"},
 		"its own host":     {above: 1, from: "a#1"},
-		"a room that ends": {above: 1, from: "b#1", ready: func(r *room) { r.claimed.state.Store(uint32(claim.Ended)) }},
+		"a room that ends": {above: 1, from: "b#1", ready: func(r *room) { r.claimed.On(r.id, claim.End) }},
 		"a room on a move": {above: 1, from: "b#1", ready: func(r *room) { r.moving.Store(true) }},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -122,7 +122,6 @@ func TestSupersededIgnoresWhatIsNoNews(t *testing.T) {
 				if r.ctx.Err() != nil {
 					t.Error("the copy ends")
 				}
-				r.claimed.state.Store(uint32(claim.Held))
 				r.moving.Store(false)
 			})
 		})

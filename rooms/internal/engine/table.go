@@ -113,7 +113,7 @@ func (t *roomTable) starting() int {
 // wakeAll wakes every room, so that it sees a change in the host's state.
 func (t *roomTable) wakeAll() {
 	for _, r := range t.all() {
-		r.box.wake()
+		r.box.Wake()
 	}
 }
 

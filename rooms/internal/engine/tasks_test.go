@@ -14,8 +14,6 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/actor/task"
 	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -180,81 +178,4 @@ func TestStoreReturnsWhileTasksWait(t *testing.T) {
 			t.Error("the room was taken from its host")
 		}
 	})
-}
-
-func TestTasksOfOneFunctionAreBounded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		runner := newTaskRunner(nil, nil, nil)
-		var running, most, done, late int
-		var mu sync.Mutex
-		count := func(n int) {
-			mu.Lock()
-			defer mu.Unlock()
-			running += n
-			most = max(most, running)
-		}
-		kind := methods.Routed(rooms.Kind{Name: "tally", New: func() rooms.Handler { return &reporter{} }, Durability: rooms.None(),
-			Tasks: map[string]rooms.TaskFunc{"report": func(ctx context.Context, _ rooms.Task) ([]byte, error) {
-				count(1)
-				defer count(-1)
-				<-ctx.Done() // as a service that does not answer
-				return nil, ctx.Err()
-			}}})
-		checked, err := kind.Checked()
-		if err != nil {
-			t.Fatal(err)
-		}
-		for n := range maxTaskRuns + maxTaskQueue + 10 {
-			if n == maxNewTaskRuns+1 {
-				synctest.Wait()
-				if count(0); most != maxNewTaskRuns {
-					t.Errorf("%d runs began at once", most)
-				}
-			}
-			if n > maxNewTaskRuns {
-				time.Sleep(taskIsNewFor / 50) // slower than they may begin
-			}
-			r, err := actor.New(actor.Config{Kind: &checked, Room: "tally/one", Incarnation: wire.Incarnation(n + 1), Epoch: 1}, time.Now())
-			if err != nil {
-				t.Fatal(err)
-			}
-			if err := r.RunTask("report", nil); err != nil {
-				t.Fatal(err)
-			}
-			var due attempts
-			r.Dispatch(time.Now(), &due)
-			for _, a := range due.list {
-				runner.run(t.Context(), "tally", a, func(o task.Outcome) {
-					mu.Lock()
-					defer mu.Unlock()
-					if done++; errors.Is(o.Err, task.ErrQueueFull) {
-						late++
-					}
-				})
-			}
-		}
-		time.Sleep(time.Hour)
-		synctest.Wait()
-		if most != maxTaskRuns || late != 10 || done != maxTaskRuns+maxTaskQueue+10 || running != 0 {
-			t.Errorf("%d ran at once, %d were put off, %d of all ended, %d run", most, late, done, running)
-		}
-	})
-}
-
-// attempts collects the tasks that a room asks for.
-type attempts struct {
-	actor.Outside
-	list []task.Attempt
-}
-
-func (a *attempts) RunTask(t task.Attempt) { a.list = append(a.list, t) }
-
-func TestWithheldTaskFailsWithoutRunning(t *testing.T) {
-	why := &rooms.TaskError{Text: "withheld"}
-	var got task.Outcome
-	runner := newTaskRunner(nil, nil, func(rooms.Task) *rooms.TaskError { return why })
-	runner.run(t.Context(), "shop", task.Attempt{N: 7}, func(o task.Outcome) { got = o })
-	if got.N != 7 || got.Failed != why || got.Err != nil || len(runner.lines) > 0 {
-		t.Errorf("the outcome is %+v, and %d functions have run", got, len(runner.lines))
-	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/cluster/link"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
+	"github.com/limpet-games/limpet/rooms/internal/engine/hostcall"
 	"github.com/limpet-games/limpet/rooms/internal/kind/compat"
 	"github.com/limpet-games/limpet/rooms/internal/save/commit"
 	"github.com/limpet-games/limpet/wire"
@@ -87,23 +88,23 @@ func (h *Host) expectAt(ctx context.Context, at directory.Location, g *seatCall)
 	if at.Node == h.cfg.Node {
 		return h.expectMembers(ctx, g)
 	}
-	reply, err := h.cfg.Mesh.Call(ctx, string(at.Node), at.Addr, callExpect, encodeCall(g))
+	reply, err := h.cfg.Mesh.Call(ctx, string(at.Node), at.Addr, callExpect, hostcall.Encode(g))
 	if err != nil {
 		return a, err
 	}
-	return a, decodeCall(reply, &a)
+	return a, hostcall.Decode(reply, &a)
 }
 
 func (h *Host) handleExpect(ctx context.Context, _ *link.Link, body []byte) ([]byte, error) {
 	var g seatCall
-	if err := decodeCall(body, &g); err != nil {
+	if err := hostcall.Decode(body, &g); err != nil {
 		return nil, err
 	}
 	a, err := h.expectMembers(ctx, &g)
 	if err != nil {
 		return nil, err
 	}
-	return encodeCall(a), nil
+	return hostcall.Encode(a), nil
 }
 
 // expectMembers reserves seats in a live room, and returns once that is durable.
@@ -123,7 +124,7 @@ func (h *Host) expectMembers(ctx context.Context, g *seatCall) (transfer.SeatRes
 
 // run is called by the room's loop.
 func (g *seatCall) run(now time.Time, r *room) (_ Await, err error) {
-	r.usage = used
+	r.idle.Use()
 	o := transfer.SeatRequest{ID: g.ID, Incarnation: g.Incarnation, Hold: g.Hold, Renew: g.Renew, Joined: g.Joined, Members: g.List, Author: g.Author}
 	var kept commit.Promise
 	g.answer, kept, err = r.actor.ReserveSeats(now, g.From, o)

@@ -39,12 +39,3 @@ func (h *Host) findTarget(ctx context.Context, q transfer.TargetRequest) (at dir
 	}
 	return cfg.Locate(ctx, req)
 }
-
-// releaseTransferred releases the seats that matchmaking has reserved for groups that have now joined.
-func (s *reservedSeats) releaseTransferred(room *actor.Room) {
-	for id, h := range s.held {
-		if room.IsNewcomer(id) {
-			s.remove(id, h)
-		}
-	}
-}

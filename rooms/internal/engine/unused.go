@@ -4,56 +4,31 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
 	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
 	"github.com/limpet-games/limpet/rooms/internal/engine/claim"
+	"github.com/limpet-games/limpet/rooms/internal/engine/idle"
 )
 
-// A room exists before its handler sees the first join. If a client or a rooms.Transfer created it, it is unused until it admits a member
-// or receives a command, or sends or accepts a message, and an unused room is deleted instead of saved. Only the instance that created the room can
-// know this: a restored room may have had members that its checkpoint does not show.
-
-// usage records whether a room has been used. The loop owns it.
-type usage uint8
-
-const (
-	used    usage = iota
-	unused        // it is deleted when it would be unloaded
-	refused       // it is unused and has rejected a join, so it is deleted now
-)
+// This file deletes the rooms that were never used; see package idle.
 
 // errUnused ends an instance whose room is deleted.
 var errUnused = fmt.Errorf("%w and was never used", errIdle)
 
-// usageOf returns the initial usage of an activation's instance.
-func usageOf(f *pendingActivation, g *grant) usage {
+// watchOf returns the initial usage of an activation's instance.
+func watchOf(f *pendingActivation, g *grant) idle.Watch {
 	by := requestOf(f.made).By
 	byLead := by == creator.Transfer && !transfer.IsGroupID(f.made.ID)
 	isProvisional := g.Created && len(f.kind.Names) == 0 && by != creator.Backend && !byLead
 	if isProvisional || f.unusedUnder == g.holder {
-		return unused
+		return idle.Created()
 	}
-	return used
-}
-
-// noteAttach updates the usage after an attach. A room with tasks stays until it is idle, because it may be rejecting
-// joins until they have loaded something.
-func (r *room) noteAttach(a *peer.Attach) {
-	if r.usage == used || r.actor.Failure() != nil {
-		return
-	}
-	switch n := r.actor.Needs(); {
-	case r.actor.Admitted() || r.actor.HasRedirects():
-		r.usage = used
-	case r.actor.MayBeFor(a) && !n.Due && !n.Undecided:
-		r.usage = refused
-	}
+	return idle.Watch{}
 }
 
 // deletesNow reports whether the room is to be deleted without waiting until it is idle.
 func (r *room) deletesNow() bool {
-	if r.usage != refused || !r.HoldsClaim() {
+	if r.idle.Usage() != idle.Refused || !r.HoldsClaim() {
 		return false
 	}
 	owesResponse := len(r.commands) > 0 || r.actor.Needs().Undecided
@@ -68,7 +43,7 @@ func (r *room) deleteUnused() bool {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), storeTimeout)
 	defer cancel()
-	err := r.storeLeftTasks().wait(ctx)
+	err := r.storeLeftTasks().Wait(ctx)
 	if err == nil {
 		marker := r.markUnused(ctx)
 		err = r.host.claims.tombstone(ctx, r.claim)
@@ -76,14 +51,14 @@ func (r *room) deleteUnused() bool {
 		r.host.claims.recentWrites.addTombstone(r.claim, marker)
 	}
 	if err == nil {
-		r.onClaim(claim.Unload)
-		r.leaveTasks()
+		r.claimed.On(r.id, claim.Unload)
+		r.tasks.Leave(r.host.reminders.runner, r.claim, r.actor)
 	} else {
 		r.log().Warn().Err(err).Msg("failed to delete an unused room from the store")
 	}
 	if r.host.lease.Valid() {
 		r.flush()
 	}
-	r.out.reset()
+	r.out.Reset()
 	return true
 }

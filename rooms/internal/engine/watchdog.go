@@ -151,7 +151,7 @@ var errStuck = errors.New("room code did not return within a second")
 func (r *room) abandon() {
 	h := r.host
 	defer h.table.unsaved.Done()
-	action := r.onClaim(claim.End)
+	action := r.claimed.On(r.id, claim.End)
 	r.metrics.stuck.Inc()
 	ev := r.log().Error().Int("left_behind", h.Supervisor.stuck.count())
 	if !h.cfg.Embedded {

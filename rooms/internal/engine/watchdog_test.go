@@ -121,38 +121,6 @@ func TestRoomThatDoesNotStartIsGivenUp(t *testing.T) {
 	})
 }
 
-// A kind is not started any more when several of its rooms keep hanging and no
-// input is to blame.
-func TestKindQuarantine(t *testing.T) {
-	f, now := newQuarantine(""), time.Now()
-	fail := func(id wire.RoomID, endangersHost bool) {
-		for i := range maxFailures {
-			f.record(id, now.Add(time.Duration(i-maxFailures+1)*time.Second), endangersHost)
-		}
-	}
-	for _, id := range []wire.RoomID{"k/a", "k/b", "k/c", "k/d"} {
-		fail(id, false)
-	}
-	fail("k/e", true)
-	fail("k/e", true)
-	fail("other/a", true)
-	fail("k/f", true)
-	if f.kindRemaining("k", now) != 0 {
-		t.Error("quarantined for two rooms, or for inputs that are at fault")
-	}
-	f.record("k/g", now, true)
-	if f.kindRemaining("k", now) != 0 {
-		t.Error("quarantined for a room that failed once")
-	}
-	fail("k/g", true)
-	if got := f.kindRemaining("k", now.Add(time.Minute)); got != failureWindow-time.Minute {
-		t.Errorf("quarantined for %s", got)
-	}
-	if f.kindRemaining("other", now) != 0 || f.kindRemaining("k", now.Add(failureWindow)) != 0 {
-		t.Error("quarantine of another kind, or for too long")
-	}
-}
-
 // startStarved starts a host with two busy threads, each of which gets a tenth of a CPU.
 func startStarved(t *testing.T, k rooms.Kind) *node {
 	v, began := newView(newMemStore()), time.Now()

@@ -1,7 +1,9 @@
 // Package reminder decides when a live room writes, postpones and deletes its reminder. That is the record in the store
 // which has another host start the room after a crash, for tasks, messages and alarms that no client asks for.
 //
-// [State] is a pure state machine. The host renews the reminder in the four phases on the right:
+// Each instance has a [Keeper], which passes the decisions of a [State] to the host's one [Writer].
+//
+// State is a pure state machine. The host renews the reminder in the four phases on the right:
 //
 //	unwritten ─┬─▶ writing ◀──▶ held ◀──▶ lingering
 //	  deleted ─┘      ▲           ▲           ▲

@@ -1,11 +1,11 @@
-package engine
+package tasks
 
 import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 
-	"github.com/limpet-games/limpet/internal/base/sys/metric"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/task"
 )
@@ -17,12 +17,14 @@ type taskMetrics struct {
 }
 
 func newTaskMetrics(reg prometheus.Registerer, kinds map[string]*rooms.Kind) *taskMetrics {
-	f := factory{reg}
+	f := promauto.With(reg)
 	m := &taskMetrics{
-		runs: f.counters("limpet_task_runs_total", "Task attempts, by result: done, failed (permanently) or again (will"+
-			" be retried).",
-			metric.By("kind"), metric.By("task"), metric.By("result")),
-		took: f.histogram("limpet_task_seconds", "Duration of task attempts.", prometheus.ExponentialBuckets(0.001, 2, 16)),
+		runs: f.NewCounterVec(prometheus.CounterOpts{
+			Name: "limpet_task_runs_total", Help: "Task attempts, by result: done, failed (permanently) or again (will be retried).",
+		}, []string{"kind", "task", "result"}),
+		took: f.NewHistogramVec(prometheus.HistogramOpts{
+			Name: "limpet_task_seconds", Help: "Duration of task attempts.", Buckets: prometheus.ExponentialBuckets(0.001, 2, 16),
+		}, []string{"kind"}),
 	}
 	for kind, k := range kinds {
 		for task := range k.Tasks {

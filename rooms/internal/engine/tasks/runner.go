@@ -1,4 +1,12 @@
-package engine
+// Package tasks runs the attempts that rooms ask for. Package task, below the room, decides which those are.
+//
+// A host has one [Runner], and each instance whose kind has tasks has a [Set]. These invariants hold:
+//
+//  1. Each attempt has exactly one outcome, even if its function hangs or is never called.
+//  2. The limits are per function, so a slow service delays no other.
+//  3. An instance that ends cancels its attempts, unless its room has closed. Then the host finishes the tasks, and keeps
+//     them in a reminder in case it crashes.
+package tasks
 
 import (
 	"context"
@@ -8,13 +16,16 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/task"
 )
 
+// Timeout is the time that an attempt may take.
+const Timeout = 30 * time.Second
+
 const (
-	taskTimeout = 30 * time.Second // per attempt
 	// The limits are per function, so that functions do not delay each other. One function may call several services,
 	// which the host cannot tell apart. So an attempt counts against maxNewTaskRuns only for taskIsNewFor. That paces a
 	// burst, and hanging attempts do not block new ones.
@@ -25,14 +36,17 @@ const (
 	maxTaskQueue = 1024
 )
 
-var errTaskLate = errors.New("task timed out after " + taskTimeout.String())
+var (
+	errTaskLate = errors.New("task timed out after " + Timeout.String())
+	errGoexit   = errors.New("code has called runtime.Goexit")
+)
 
-// taskRunner runs task functions.
-type taskRunner struct {
-	withhold func(rooms.Task) *rooms.TaskError // see Config.WithholdTask
-	metrics  *taskMetrics
-	mu       sync.Mutex
-	lines    map[taskName]*taskQueue // one per task of each kind; guarded by mu
+// Runner runs task functions. Its methods are safe for concurrent use.
+type Runner struct {
+	cfg     Config
+	metrics *taskMetrics
+	mu      sync.Mutex
+	lines   map[taskName]*taskQueue // one per task of each kind; guarded by mu
 }
 
 type taskName struct{ kind, task string }
@@ -50,14 +64,31 @@ type taskRun struct {
 	report  func(task.Outcome)
 }
 
-func newTaskRunner(reg prometheus.Registerer, kinds map[string]*rooms.Kind, withhold func(rooms.Task) *rooms.TaskError) *taskRunner {
-	return &taskRunner{withhold: withhold, metrics: newTaskMetrics(reg, kinds), lines: map[taskName]*taskQueue{}}
+// Config configures a [Runner].
+type Config struct {
+	Kinds map[string]*rooms.Kind
+	// Withhold, if set, returns the error with which a task fails instead of running, or nil. It must not block.
+	Withhold func(rooms.Task) *rooms.TaskError
+	// Reminders stores the tasks of closed rooms.
+	Reminders Reminders
+	// Context returns the context that ends when the host stops.
+	Context func() context.Context
+	// Go runs a function in a goroutine, for which the host waits when it stops.
+	Go func(func())
+
+	Log     zerolog.Logger
+	Metrics prometheus.Registerer // nil registers no metrics
+}
+
+// NewRunner returns a runner for the tasks of the given kinds.
+func NewRunner(cfg Config) *Runner {
+	return &Runner{cfg: cfg, metrics: newTaskMetrics(cfg.Metrics, cfg.Kinds), lines: map[taskName]*taskQueue{}}
 }
 
 // run runs a task's function when its turn comes. report is called once, on any goroutine.
-func (t *taskRunner) run(ctx context.Context, kind string, a task.Attempt, report func(task.Outcome)) {
-	if t.withhold != nil {
-		if why := t.withhold(a.Task); why != nil {
+func (t *Runner) run(ctx context.Context, kind string, a task.Attempt, report func(task.Outcome)) {
+	if t.cfg.Withhold != nil {
+		if why := t.cfg.Withhold(a.Task); why != nil {
 			report(task.Outcome{N: a.N, Failed: why})
 			return
 		}
@@ -68,7 +99,7 @@ func (t *taskRunner) run(ctx context.Context, kind string, a task.Attempt, repor
 }
 
 // line starts or queues an attempt. It returns false if the queue is full.
-func (t *taskRunner) line(name taskName, next taskRun) bool {
+func (t *Runner) line(name taskName, next taskRun) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	line := t.lines[name]
@@ -85,7 +116,7 @@ func (t *taskRunner) line(name taskName, next taskRun) bool {
 }
 
 // beginLocked starts as many queued attempts as the limits allow.
-func (t *taskRunner) beginLocked(name taskName, line *taskQueue) {
+func (t *Runner) beginLocked(name taskName, line *taskQueue) {
 	for len(line.waiting) > 0 && line.recent < maxNewTaskRuns && line.running < maxTaskRuns {
 		line.recent++
 		line.running++
@@ -95,7 +126,7 @@ func (t *taskRunner) beginLocked(name taskName, line *taskQueue) {
 }
 
 // work runs one attempt, and then frees its slots.
-func (t *taskRunner) work(name taskName, line *taskQueue, r taskRun) {
+func (t *Runner) work(name taskName, line *taskQueue, r taskRun) {
 	leave := func(count *int) {
 		t.mu.Lock()
 		defer t.mu.Unlock()
@@ -112,12 +143,12 @@ func (t *taskRunner) work(name taskName, line *taskQueue, r taskRun) {
 
 // try runs one attempt. A function that ignores its context is reported as timed out, but keeps its slot until it
 // returns.
-func (t *taskRunner) try(name taskName, r taskRun) {
+func (t *Runner) try(name taskName, r taskRun) {
 	if err := r.ctx.Err(); err != nil {
 		r.report(task.Outcome{N: r.attempt.N, Err: err})
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.ctx, taskTimeout)
+	ctx, cancel := context.WithTimeout(r.ctx, Timeout)
 	defer cancel()
 	began := time.Now()
 	o := task.Outcome{N: r.attempt.N, Err: errGoexit} // unless it returns
@@ -127,7 +158,7 @@ func (t *taskRunner) try(name taskName, r taskRun) {
 		pprof.SetGoroutineLabels(pprof.WithLabels(ctx, pprof.Labels("kind", name.kind))) // it may have been started by another room
 		o = r.attempt.Run(ctx)
 	}()
-	late := time.NewTimer(taskTimeout + time.Second)
+	late := time.NewTimer(Timeout + time.Second)
 	defer late.Stop()
 	select {
 	case <-returned:
