@@ -20,7 +20,6 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/signin"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/host"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // variant describes a build of the test game. This test's executable is that build if the variant is appended to it.
@@ -101,19 +100,19 @@ func (v variant) run() {
 	if v.Plain != nil {
 		os.Exit(host.Command(args, os.Stdout, os.Stderr, plainGame(*v.Plain)...))
 	}
-	kind := methods.Routed(rooms.Kind{Name: cmp.Or(v.Kind, "count"), StateVersion: v.StateVersion, OneWay: v.OneWay, New: func() rooms.Handler {
+	kind := rooms.Kind{Name: cmp.Or(v.Kind, "count"), StateVersion: v.StateVersion, OneWay: v.OneWay, New: func() rooms.Handler {
 		c := &counter{variant: v, word: *word, rehearsal: slices.Contains(args, "rehearse")}
 		if v.Forgets {
 			return struct {
-				methods.Handler `cbor:"-"`
+				statelessCounter `cbor:"-"`
 			}{c}
 		}
 		if v.StateVersion > 1 && !v.OneWay {
 			return downgrader{c}
 		}
 		return c
-	}})
-	kind.KeepFor = v.KeepFor
+	}}
+	kind.KeepFor, kind.Routes = v.KeepFor, []rooms.Route{rooms.OnJoin(statelessCounter.Join), rooms.OnInput(statelessCounter.Input)}
 	host.HandleFunc("GET /route", func(w http.ResponseWriter, r *http.Request) {
 		if resp, err := host.Backend(r).Get("/api/v1/rooms"); err == nil {
 			_, _ = fmt.Fprint(w, "route ", v.Version, " ", resp.StatusCode)
@@ -174,7 +173,7 @@ func (c *counter) Start(rooms.Room, rooms.Start) {
 }
 
 // Input crashes the whole process if it names a file, which it removes.
-func (c *counter) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (c *counter) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	if len(data) > 0 && os.Remove(string(data)) == nil {
 		go func() { panic("a goroutine of the game") }()
 		select {}
@@ -185,8 +184,16 @@ func (c *counter) Input(r rooms.Room, m rooms.Member, data []byte) {
 		panic(err)
 	}
 	r.All().Send(raw)
+	return nil
 }
 
 type downgrader struct{ *counter }
 
 func (d downgrader) Downgrade(uint32) (any, error) { return d.count, nil }
+
+// statelessCounter is a counter without its state.
+type statelessCounter interface {
+	rooms.Handler
+	Join(rooms.Room, rooms.Member, []byte) error
+	Input(rooms.Room, rooms.Member, []byte) error
+}

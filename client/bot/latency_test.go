@@ -16,7 +16,6 @@ import (
 	"github.com/limpet-games/limpet/client/bot/internal/meter"
 	"github.com/limpet-games/limpet/internal/base/botproto"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 const ms = time.Millisecond
@@ -43,18 +42,28 @@ type (
 	still struct{ board }
 )
 
+var boardRoutes = []rooms.Route{rooms.OnInput((*board).Input), rooms.OnRequest((*board).Request)}
+
+var slowRoutes = []rooms.Route{rooms.OnInput((*slow).Input), rooms.OnRequest((*slow).Request)}
+
+var stillRoutes = []rooms.Route{rooms.OnInput((*still).Input), rooms.OnRequest((*still).Request)}
+
+var fieldRoutes = []rooms.Route{rooms.OnInput((*field).Input), rooms.OnRequest((*field).Request)}
+
 func (c *chat) State() any { return &c.state }
 
-func (c *chat) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (c *chat) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	r.All().Send(fmt.Appendf(nil, "%d %s", m.ID(), data))
+	return nil
 }
 
 func (b *board) Shared() rooms.View { return &b.state }
 
-func (b *board) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (b *board) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	if _, err := b.Request(r, m, data); err != nil {
 		panic(err)
 	}
+	return nil
 }
 
 func (b *board) Request(r rooms.Room, m rooms.Member, data []byte) (_ []byte, err error) {
@@ -74,7 +83,7 @@ func (b *board) Request(r rooms.Room, m rooms.Member, data []byte) (_ []byte, er
 
 func (b *board) Timer(r rooms.Room, _ string) {
 	for m := range r.Members {
-		b.Input(r, m, []byte("name"))
+		_ = b.Input(r, m, []byte("name"))
 	}
 }
 
@@ -92,14 +101,14 @@ func testKinds() []rooms.Kind {
 	newBoard := func() board { return board{chat{state: shown{Last: map[rooms.MemberID]int{}}}} }
 	newField := func() rooms.Handler { return &field{newBoard()} }
 	return []rooms.Kind{
-		methods.Routed(rooms.Kind{Name: "field", New: newField}),
-		methods.Routed(rooms.Kind{Name: "fast", New: newField, TickRate: 60, ShareRate: 60}),
-		methods.Routed(rooms.Kind{Name: "sparing", New: newField, ShareRate: 4}),
-		methods.Routed(rooms.Kind{Name: "journaled", New: newField, Durability: rooms.Journal()}),
-		methods.Routed(rooms.Kind{Name: "slow", New: func() rooms.Handler { return &slow{field{newBoard()}} }}),
-		methods.Routed(rooms.Kind{Name: "still", New: func() rooms.Handler { return &still{newBoard()} }}),
-		methods.Routed(rooms.Kind{Name: "board", New: func() rooms.Handler { return new(newBoard()) }}),
-		methods.Routed(rooms.Kind{Name: "chat", New: func() rooms.Handler { return &chat{} }}),
+		rooms.Kind{Name: "field", New: newField, Routes: fieldRoutes},
+		rooms.Kind{Name: "fast", New: newField, Routes: fieldRoutes, TickRate: 60, ShareRate: 60},
+		rooms.Kind{Name: "sparing", New: newField, Routes: fieldRoutes, ShareRate: 4},
+		rooms.Kind{Name: "journaled", New: newField, Routes: fieldRoutes, Durability: rooms.Journal()},
+		rooms.Kind{Name: "slow", New: func() rooms.Handler { return &slow{field{newBoard()}} }, Routes: slowRoutes},
+		rooms.Kind{Name: "still", New: func() rooms.Handler { return &still{newBoard()} }, Routes: stillRoutes},
+		rooms.Kind{Name: "board", New: func() rooms.Handler { return new(newBoard()) }, Routes: boardRoutes},
+		rooms.Kind{Name: "chat", New: func() rooms.Handler { return &chat{} }, Routes: []rooms.Route{rooms.OnInput((*chat).Input)}},
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 func TestHostLabels(t *testing.T) {
@@ -21,7 +20,7 @@ func TestHostLabels(t *testing.T) {
 }
 
 func TestKindsPlacementIsChecked(t *testing.T) {
-	k := methods.Routed(rooms.Kind{Name: "k", New: func() rooms.Handler { return nil }})
+	k := rooms.Kind{Name: "k", New: func() rooms.Handler { return nil }}
 	for _, p := range []rooms.Placement{{}, rooms.LeastLoaded(), rooms.ByHash(), rooms.AtRandom(), rooms.ByLabels("region", "zone")} {
 		k.Placement = p
 		if _, err := k.Checked(); err != nil {

@@ -21,7 +21,6 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -57,6 +56,7 @@ func TestRehearse(t *testing.T) {
 	other.Name = "other"
 	older.StateVersion = 1
 	broken.New = func() rooms.Handler { return &unready{} }
+	broken.Routes = []rooms.Route{rooms.OnJoin((*unready).Join), rooms.OnInput((*unready).Input)}
 	for _, tt := range []struct {
 		name   string
 		kind   rooms.Kind
@@ -101,7 +101,7 @@ func TestRehearseNamesLostData(t *testing.T) {
 	volatile.Durability = rooms.None()
 	upgraded := kind
 	upgraded.StateVersion, upgraded.New = 1, func() rooms.Handler { return new(forgetter) }
-	renamed, upgraded = methods.Routed(renamed), methods.Routed(upgraded)
+	renamed.Routes, upgraded.Routes = nil, nil
 	meant := renamed
 	meant.Obsolete = []string{"State.Got"}
 	for _, tt := range []struct {

@@ -20,7 +20,6 @@ import (
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 	"github.com/limpet-games/limpet/test/support/localnet"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/test/support/wait"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -28,17 +27,20 @@ import (
 // tally is a room that keeps every input in its state and tells it to all.
 type tally struct{ state struct{ Got []string } }
 
+var tallyRoutes = []rooms.Route{rooms.OnJoin((*tally).Join), rooms.OnInput((*tally).Input)}
+
 func (g *tally) State() any                                   { return &g.state }
 func (g *tally) Join(rooms.Room, rooms.Member, []byte) error  { return nil }
 func (g *tally) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
 func (g *tally) Tick(rooms.Room, time.Duration)               {}
-func (g *tally) Input(r rooms.Room, _ rooms.Member, data []byte) {
+func (g *tally) Input(r rooms.Room, _ rooms.Member, data []byte) error {
 	g.state.Got = append(g.state.Got, string(data))
 	r.All().Send(data)
+	return nil
 }
 
 func tallyKind(d rooms.Durability) rooms.Kind {
-	return methods.Routed(rooms.Kind{Name: "tally", New: func() rooms.Handler { return &tally{} }, Durability: d})
+	return rooms.Kind{Name: "tally", New: func() rooms.Handler { return &tally{} }, Routes: tallyRoutes, Durability: d}
 }
 
 // background runs something that ends when ctx does, and waits for that.

@@ -17,7 +17,6 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/leaderboard"
 	"github.com/limpet-games/limpet/rooms/roomtest"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 type (
@@ -44,7 +43,7 @@ func (g *game) relay(r rooms.Room, in Relay) (any, error) {
 	return nil, rooms.Send(r, in.To, []byte(in.Msg))
 }
 
-func (g *game) Reply(_ rooms.Room, _ rooms.Message, reply []byte, err error) {
+func (g *game) Reply(_ rooms.Room, _ string, _ []byte, reply []byte, err error) {
 	if err != nil {
 		reply = []byte(err.Error())
 	}
@@ -65,11 +64,13 @@ var start = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC) // of a roomtest.World
 func newWorld(t *testing.T, c leaderboard.Config) *world {
 	c.Name, c.Shards = "wins", cmp.Or(c.Shards, 4)
 	w := &world{t: t, board: leaderboard.New(c)}
-	w.World = roomtest.NewWorld(t, append(w.board.Kinds(), methods.Routed(rooms.Kind{
-		Name: "game", New: func() rooms.Handler { return new(game) }, Routes: []rooms.Route{rooms.OnCommand((*game).relay)},
-	}), methods.Admitting(rooms.Kind{
+	w.World = roomtest.NewWorld(t, append(w.board.Kinds(), rooms.Kind{
+		Name: "game", New: func() rooms.Handler { return new(game) }, Routes: []rooms.Route{rooms.OnCommand((*game).relay), rooms.OnReply((*game).Reply)},
+	}, rooms.Kind{
 		Name: "reader", New: func() rooms.Handler { return rooms.Base{} },
-	}, func(ctx context.Context, a rooms.Applicant) ([]byte, error) { w.read(ctx, a); return nil, nil }))...)
+		Routes: []rooms.Route{rooms.OnAdmit(func(ctx context.Context, a rooms.Applicant) ([]byte, error) { w.read(ctx, a); return nil, nil },
+			func(rooms.Base, rooms.Room, rooms.Member, []byte, []byte) error { return nil })},
+	})...)
 	w.page = w.Join(w.board.Room(), "ann", nil)
 	return w
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/matchmaking"
 	"github.com/limpet-games/limpet/rooms/roomtest"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // arena is a match. It rejects the user "cheat", and asks for a replacement for each player who leaves.
@@ -51,7 +50,10 @@ func (a *arena) Leave(r rooms.Room, m rooms.Member, why rooms.Reason) {
 	delete(a.Teams, m.User())
 }
 
-func (a *arena) Input(r rooms.Room, _ rooms.Member, _ []byte) { r.Close("over") }
+func (a *arena) Input(r rooms.Room, _ rooms.Member, _ []byte) error {
+	r.Close("over")
+	return nil
+}
 
 type world struct {
 	*roomtest.World
@@ -67,9 +69,11 @@ func newWorld(t *testing.T, c matchmaking.Config) world {
 		return ticket, err
 	}
 	outage := new(error)
-	match := methods.Admitting(rooms.Kind{
-		Name: "arena", New: func() rooms.Handler { return &arena{} }, CreatedBy: rooms.Backend,
-	}, func(context.Context, rooms.Applicant) ([]byte, error) { return nil, *outage })
+	admit := func(context.Context, rooms.Applicant) ([]byte, error) { return nil, *outage }
+	match := rooms.Kind{Name: "arena", New: func() rooms.Handler { return &arena{} }, CreatedBy: rooms.Backend, Routes: []rooms.Route{
+		rooms.OnAdmit(admit, func(a *arena, r rooms.Room, m rooms.Member, data, _ []byte) error { return a.Join(r, m, data) }),
+		rooms.OnInput((*arena).Input), rooms.OnConfigure((*arena).Configure),
+	}}
 	return world{roomtest.NewWorld(t, matchmaking.Kind(c), match), t, outage}
 }
 
@@ -279,7 +283,7 @@ func TestPlayerSeesHowMuchOfThePartyIsThere(t *testing.T) {
 func TestPlayersLearnThatTheMatchKindIsWrong(t *testing.T) {
 	for _, match := range []string{"arnea", "arena"} {
 		w := roomtest.NewWorld(t, matchmaking.Kind(matchmaking.Config{Name: "ranked", Match: match}),
-			methods.Routed(rooms.Kind{Name: "arena", New: func() rooms.Handler { return &arena{} }, MaxMembers: 1}))
+			rooms.Kind{Name: "arena", New: func() rooms.Handler { return &arena{} }, Routes: []rooms.Route{rooms.OnJoin((*arena).Join), rooms.OnInput((*arena).Input), rooms.OnConfigure((*arena).Configure)}, MaxMembers: 1})
 		ann, bob := w.Join("ranked/eu", "ann", nil), w.Join("ranked/eu", "bob", nil)
 		w.Advance(2 * time.Minute)
 		for _, p := range []*roomtest.Player{ann, bob} {

@@ -26,14 +26,16 @@ func (f *foyer) JoinAdmitted(_ rooms.Room, m rooms.Member, _, admitted []byte) e
 	return nil
 }
 
-func (f *foyer) Input(r rooms.Room, m rooms.Member, name []byte) {
+func (f *foyer) Input(r rooms.Room, m rooms.Member, name []byte) error {
 	if _, err := methods.Lead(r, rooms.To{Kind: "foyer", Name: string(name), Join: func(rooms.Member) any { return []byte("sword") }}, m); err != nil {
 		panic(err)
 	}
+	return nil
 }
 
 func foyerKind(d rooms.Durability, admit func(context.Context, rooms.Applicant) ([]byte, error)) rooms.Kind {
-	return methods.Admitting(rooms.Kind{Name: "foyer", New: func() rooms.Handler { return &foyer{} }, Durability: d}, admit)
+	return rooms.Kind{Name: "foyer", New: func() rooms.Handler { return &foyer{} }, Durability: d,
+		Routes: []rooms.Route{rooms.OnAdmit(admit, (*foyer).JoinAdmitted), rooms.OnInput((*foyer).Input)}}
 }
 
 func wantResults(t *testing.T, rt *roomtest.Room, want string) {
@@ -146,9 +148,9 @@ type registry struct {
 
 func (g *registry) State() any { return g }
 
-func (g *registry) Receive(r rooms.Room, msg rooms.Message) ([]byte, error) {
+func (g *registry) Receive(r rooms.Room, from string, data []byte) ([]byte, error) {
 	g.Drawn = append(g.Drawn, r.Rand().Int())
-	switch string(msg.Data) {
+	switch string(data) {
 	case "refuse":
 		return nil, rooms.Refuse("not you")
 	case "defer":
@@ -162,13 +164,13 @@ func (g *registry) Receive(r rooms.Room, msg rooms.Message) ([]byte, error) {
 	case "text":
 		return []byte("no JSON"), nil
 	}
-	return fmt.Appendf(nil, `"%s asks %s"`, msg.From, msg.To), nil
+	return fmt.Appendf(nil, `"%s asks %s"`, from, r.Kind()+"/"+r.Name()), nil
 }
 
 func TestLookup(t *testing.T) {
 	var failure error
 	w := roomtest.NewWorld(t,
-		methods.Routed(rooms.Kind{Name: "registry", New: func() rooms.Handler { return &registry{} }, Durability: rooms.Journal()}),
+		rooms.Kind{Name: "registry", New: func() rooms.Handler { return &registry{} }, Routes: []rooms.Route{rooms.OnMessage((*registry).Receive)}, Durability: rooms.Journal()},
 		foyerKind(rooms.Journal(), func(ctx context.Context, a rooms.Applicant) ([]byte, error) {
 			reply := "unchanged"
 			failure = a.Lookup(ctx, a.User, a.Data, &reply)

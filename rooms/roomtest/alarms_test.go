@@ -9,7 +9,6 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // calendar records a reset at every midnight. Its inputs run do.
@@ -19,8 +18,13 @@ type calendar struct {
 	do     func(rooms.Room) `cbor:"-"`
 }
 
-func (c *calendar) State() any                                   { return c }
-func (c *calendar) Input(r rooms.Room, _ rooms.Member, _ []byte) { c.do(r) }
+var calendarRoutes = []rooms.Route{rooms.OnJoin((*calendar).Join), rooms.OnInput((*calendar).Input)}
+
+func (c *calendar) State() any { return c }
+func (c *calendar) Input(r rooms.Room, _ rooms.Member, _ []byte) error {
+	c.do(r)
+	return nil
+}
 
 func (c *calendar) Join(r rooms.Room, _ rooms.Member, _ []byte) error {
 	_ = c.schedule(r) // the test of errors has kinds for which it fails
@@ -40,7 +44,7 @@ func (*calendar) schedule(r rooms.Room) error {
 
 func TestAlarmLoadsRoom(t *testing.T) {
 	for _, d := range []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()} {
-		w := roomtest.NewWorld(t, methods.Routed(rooms.Kind{Name: "calendar", New: func() rooms.Handler { return &calendar{} }, Durability: d}))
+		w := roomtest.NewWorld(t, rooms.Kind{Name: "calendar", New: func() rooms.Handler { return &calendar{} }, Routes: calendarRoutes, Durability: d})
 		ann := w.Join("calendar/ann", "ann", nil)
 		rt := ann.Room()
 		w.Crash()
@@ -89,7 +93,7 @@ func TestSetAlarmErrors(t *testing.T) {
 			}
 			err = rooms.SetAlarm(r, tt.name, time.Date(tt.year, 1, 1, 0, 0, 0, 0, time.UTC))
 		}
-		rt := roomtest.New(t, methods.Routed(rooms.Kind{Name: "calendar", New: func() rooms.Handler { return &calendar{do: do} }, Durability: tt.durability}))
+		rt := roomtest.New(t, rooms.Kind{Name: "calendar", New: func() rooms.Handler { return &calendar{do: do} }, Routes: calendarRoutes, Durability: tt.durability})
 		rt.Join("ann", nil).Input("do")
 		if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
 			t.Errorf("%s: the error is %v, want %q", tt.name, err, tt.want)

@@ -8,7 +8,6 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // match is a room that a backend makes and asks.
@@ -19,10 +18,17 @@ type match struct {
 	}
 }
 
-func (m *match) State() any                                  { return &m.state }
-func (m *match) Start(r rooms.Room, _ rooms.Start)           {}
-func (m *match) Join(rooms.Room, rooms.Member, []byte) error { return nil }
-func (m *match) Input(rooms.Room, rooms.Member, []byte)      {}
+var matchRoutes = []rooms.Route{
+	rooms.OnJoin((*match).Join),
+	rooms.OnInput((*match).Input),
+	rooms.OnCommand((*match).Command),
+	rooms.OnConfigure((*match).Configure),
+}
+
+func (m *match) State() any                                   { return &m.state }
+func (m *match) Start(r rooms.Room, _ rooms.Start)            {}
+func (m *match) Join(rooms.Room, rooms.Member, []byte) error  { return nil }
+func (m *match) Input(rooms.Room, rooms.Member, []byte) error { return nil }
 func (m *match) Leave(rooms.Room, rooms.Member, rooms.Reason) {
 }
 
@@ -51,7 +57,7 @@ func TestBackend(t *testing.T) {
 		"checkpoint": rooms.Checkpoint(time.Minute), "journal": rooms.Journal(), "none": rooms.None(),
 	} {
 		t.Run(name, func(t *testing.T) {
-			kind := methods.Routed(rooms.Kind{Name: "match", New: func() rooms.Handler { return &match{} }, Durability: durability})
+			kind := rooms.Kind{Name: "match", New: func() rooms.Handler { return &match{} }, Routes: matchRoutes, Durability: durability}
 			if _, err := roomtest.Create(t, kind, `{"map":""}`); err == nil || err.Error() != "refused: no such map" {
 				t.Errorf("bad settings: %v", err)
 			}

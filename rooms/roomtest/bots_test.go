@@ -9,11 +9,12 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // hunt is a game in which members add to one number, and whoever makes it 10 ends the round.
 type hunt struct{ state huntState }
+
+var huntRoutes = []rooms.Route{rooms.OnJoin((*hunt).Join), rooms.OnInput((*hunt).Input)}
 
 type huntState struct {
 	N     int
@@ -22,10 +23,10 @@ type huntState struct {
 }
 
 func huntKind() rooms.Kind {
-	return methods.Routed(rooms.Kind{
+	return rooms.Kind{
 		Name: "hunt", TickRate: 10, Durability: rooms.Checkpoint(time.Second),
-		New: func() rooms.Handler { return &hunt{huntState{Won: map[rooms.MemberID]int{}}} },
-	})
+		New: func() rooms.Handler { return &hunt{huntState{Won: map[rooms.MemberID]int{}}} }, Routes: huntRoutes,
+	}
 }
 
 func (h *hunt) State() any                                           { return &h.state }
@@ -34,16 +35,17 @@ func (h *hunt) Join(r rooms.Room, m rooms.Member, data []byte) error { return ni
 func (h *hunt) Leave(r rooms.Room, m rooms.Member, why rooms.Reason) {}
 func (h *hunt) Tick(r rooms.Room, dt time.Duration)                  { h.state.Ticks++ }
 
-func (h *hunt) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (h *hunt) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	if string(data) == "out" {
 		r.Kick(m, "as it wished")
-		return
+		return nil
 	}
 	if h.state.N++; h.state.N == 10 {
 		h.state.N = 0
 		h.state.Won[m.ID()]++
 		r.All().Send([]byte("round"))
 	}
+	return nil
 }
 
 func TestBotsPlayWhileTimePasses(t *testing.T) {
@@ -103,7 +105,7 @@ func TestWaitsOfATestLetTimePass(t *testing.T) {
 }
 
 func TestBotsAsk(t *testing.T) {
-	rt := roomtest.New(t, methods.Routed(rooms.Kind{Name: "shop", New: func() rooms.Handler { return &shop{} }}))
+	rt := roomtest.New(t, rooms.Kind{Name: "shop", New: func() rooms.Handler { return &shop{} }, Routes: shopRoutes})
 	got := []string{}
 	rt.Go(func() {
 		bot := rt.Join("bot", nil)

@@ -7,7 +7,6 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 type orchard struct {
@@ -19,7 +18,7 @@ type orchard struct {
 func (o *orchard) State() any         { return o }
 func (o *orchard) Shared() rooms.View { return o }
 
-func (o *orchard) Input(r rooms.Room, _ rooms.Member, data []byte) {
+func (o *orchard) Input(r rooms.Room, _ rooms.Member, data []byte) error {
 	switch string(data) {
 	case "grow":
 		o.Trees[-1]++
@@ -32,10 +31,11 @@ func (o *orchard) Input(r rooms.Room, _ rooms.Member, data []byte) {
 	case "forget":
 		o.Trees[-1]++
 	}
+	return nil
 }
 
 func orchardKind(d rooms.Durability) rooms.Kind {
-	return methods.Routed(rooms.Kind{Name: "orchard", Durability: d, New: func() rooms.Handler { return &orchard{Trees: map[int8]int{}} }})
+	return rooms.Kind{Name: "orchard", Durability: d, New: func() rooms.Handler { return &orchard{Trees: map[int8]int{}} }, Routes: []rooms.Route{rooms.OnInput((*orchard).Input)}}
 }
 
 func TestMarkedRowsSurviveCrashesAndMigrations(t *testing.T) {

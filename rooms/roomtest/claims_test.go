@@ -6,11 +6,12 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // club lets in whose token says that it has paid.
 type club struct{}
+
+var clubRoutes = []rooms.Route{rooms.OnJoin(club.Join), rooms.OnInput(club.Input)}
 
 func (club) Join(_ rooms.Room, m rooms.Member, _ []byte) error {
 	var c struct{ Paid bool }
@@ -20,10 +21,10 @@ func (club) Join(_ rooms.Room, m rooms.Member, _ []byte) error {
 	return nil
 }
 func (club) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
-func (club) Input(rooms.Room, rooms.Member, []byte)       {}
+func (club) Input(rooms.Room, rooms.Member, []byte) error { return nil }
 
 func TestClaimsReachTheJoin(t *testing.T) {
-	rt := roomtest.New(t, methods.Routed(rooms.Kind{Name: "club", New: func() rooms.Handler { return club{} }}))
+	rt := roomtest.New(t, rooms.Kind{Name: "club", New: func() rooms.Handler { return club{} }, Routes: clubRoutes})
 	if _, err := rt.TryJoinWith("ann", nil, map[string]bool{"paid": true}); err != nil {
 		t.Error(err)
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // witness records its calls, each with the number of connected members. A turn takes 8 s.
@@ -16,6 +15,8 @@ type witness struct {
 	rooms.Base
 	state testimony
 }
+
+var witnessRoutes = []rooms.Route{rooms.OnInput((*witness).Input)}
 
 type testimony struct {
 	Calls  []string
@@ -44,10 +45,11 @@ func (w *witness) Start(r rooms.Room, why rooms.Start) {
 	r.SetTimer("turn", 8*time.Second)
 }
 
-func (w *witness) Input(r rooms.Room, _ rooms.Member, _ []byte) {
+func (w *witness) Input(r rooms.Room, _ rooms.Member, _ []byte) error {
 	if r.Now().Before(w.state.Ends) {
 		w.note(r, "move")
 	}
+	return nil
 }
 
 func (w *witness) Timer(r rooms.Room, _ string)                       { w.note(r, "timer") }
@@ -57,9 +59,13 @@ func (w *witness) Leave(r rooms.Room, _ rooms.Member, _ rooms.Reason) { w.note(r
 
 type tickingWitness struct{ witness }
 
+var tickingWitnessRoutes = []rooms.Route{rooms.OnInput((*tickingWitness).Input)}
+
 func (w *tickingWitness) Tick(_ rooms.Room, dt time.Duration) { w.state.Ticked += dt }
 
 type pausingWitness struct{ witness }
+
+var pausingWitnessRoutes = []rooms.Route{rooms.OnInput((*pausingWitness).Input)}
 
 func (w *pausingWitness) Recovered(r rooms.Room, down time.Duration) {
 	w.note(r, down.String())
@@ -76,12 +82,12 @@ func TestRulesDoNotSeeACrash(t *testing.T) {
 		kind rooms.Kind
 		want string
 	}{
-		{methods.Routed(rooms.Kind{New: plain, Durability: rooms.Checkpoint(time.Second)}), "start:3 move:3 -cyd:2 timer:2"},
-		{methods.Routed(rooms.Kind{New: ticking}), "start:3 move:3 -cyd:2 timer:2"},
-		{methods.Routed(rooms.Kind{New: pausing}), "start:3 move:3 40s:3 -cyd:2 timer:2"},
-		{methods.Routed(rooms.Kind{New: plain, Durability: journal}), "start:3 move:3 -cyd:2 timer:2"},
-		{methods.Routed(rooms.Kind{New: ticking, Durability: journal}), "start:3 move:3 -cyd:2 timer:2"},
-		{methods.Routed(rooms.Kind{New: pausing, Durability: journal}), "start:3 move:3 40s:3 -cyd:2 timer:2"},
+		{rooms.Kind{New: plain, Routes: witnessRoutes, Durability: rooms.Checkpoint(time.Second)}, "start:3 move:3 -cyd:2 timer:2"},
+		{rooms.Kind{New: ticking, Routes: tickingWitnessRoutes}, "start:3 move:3 -cyd:2 timer:2"},
+		{rooms.Kind{New: pausing, Routes: pausingWitnessRoutes}, "start:3 move:3 40s:3 -cyd:2 timer:2"},
+		{rooms.Kind{New: plain, Routes: witnessRoutes, Durability: journal}, "start:3 move:3 -cyd:2 timer:2"},
+		{rooms.Kind{New: ticking, Routes: tickingWitnessRoutes, Durability: journal}, "start:3 move:3 -cyd:2 timer:2"},
+		{rooms.Kind{New: pausing, Routes: pausingWitnessRoutes, Durability: journal}, "start:3 move:3 40s:3 -cyd:2 timer:2"},
 	} {
 		tc.kind.Name = "witness"
 		rt := roomtest.New(t, tc.kind)
@@ -109,7 +115,7 @@ func TestRulesDoNotSeeACrash(t *testing.T) {
 
 func TestTurnClockStopsDuringAnOutage(t *testing.T) {
 	for _, d := range []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()} {
-		rt := roomtest.New(t, methods.Routed(rooms.Kind{Name: "witness", Durability: d, New: func() rooms.Handler { return new(pausingWitness) }}))
+		rt := roomtest.New(t, rooms.Kind{Name: "witness", Durability: d, New: func() rooms.Handler { return new(pausingWitness) }, Routes: pausingWitnessRoutes})
 		rt.Join("ann", nil)
 		rt.Checkpoint()
 		rt.Advance(time.Second)
@@ -123,9 +129,9 @@ func TestTurnClockStopsDuringAnOutage(t *testing.T) {
 // extendingWitness starts a new turn with each move that is in time.
 type extendingWitness struct{ witness }
 
-func (w *extendingWitness) Input(r rooms.Room, _ rooms.Member, how []byte) {
+func (w *extendingWitness) Input(r rooms.Room, _ rooms.Member, how []byte) error {
 	if r.Now().After(w.state.Ends) {
-		return
+		return nil
 	}
 	w.note(r, "move")
 	w.state.Ends = r.Now().Add(8 * time.Second)
@@ -134,11 +140,12 @@ func (w *extendingWitness) Input(r rooms.Room, _ rooms.Member, how []byte) {
 	} else if err := rooms.SetAlarm(r, "turn", w.state.Ends); err != nil {
 		panic(err)
 	}
+	return nil
 }
 
 func TestTurnThatAResentInputBeginsHasItsFullTime(t *testing.T) {
 	for _, how := range []string{"timer", "alarm"} {
-		rt := roomtest.New(t, methods.Routed(rooms.Kind{Name: "witness", Durability: rooms.Journal(), New: func() rooms.Handler { return new(extendingWitness) }}))
+		rt := roomtest.New(t, rooms.Kind{Name: "witness", Durability: rooms.Journal(), New: func() rooms.Handler { return new(extendingWitness) }, Routes: []rooms.Route{rooms.OnInput((*extendingWitness).Input)}})
 		ann := rt.Join("ann", nil)
 		rt.CrashFor(40*time.Second, func() { ann.Input(how) })
 		for range 2 { // from the journal, and then from a checkpoint

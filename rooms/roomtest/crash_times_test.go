@@ -9,7 +9,6 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // stopwatch records each input and timer with its tick and its times. The input "arm" sets a timer.
@@ -40,11 +39,12 @@ func (s *stopwatch) now(r rooms.Room) int64 {
 	return r.Now().UnixMilli()
 }
 
-func (s *stopwatch) Input(r rooms.Room, m rooms.Member, what []byte) {
+func (s *stopwatch) Input(r rooms.Room, m rooms.Member, what []byte) error {
 	s.state.All = append(s.state.All, lap{string(what), s.state.Ticks, s.now(r), rooms.SentTime(m).UnixMilli()})
 	if string(what) == "arm" {
 		r.SetTimer("fuse", 300*time.Millisecond)
 	}
+	return nil
 }
 
 func (s *stopwatch) Timer(r rooms.Room, name string) {
@@ -75,7 +75,7 @@ func (s *tickingRecoverer) Recovered(_ rooms.Room, down time.Duration) {
 var durabilities = []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()}
 
 func timedRoom(t *testing.T, d rooms.Durability, h func() rooms.Handler) (rt *roomtest.Room, ann, bob *roomtest.Player) {
-	rt = roomtest.New(t, methods.Routed(rooms.Kind{Name: "watch", Durability: d, New: h}))
+	rt = roomtest.New(t, rooms.Kind{Name: "watch", Durability: d, New: h, Routes: inputRoutes})
 	ann, bob = rt.Join("ann", nil), rt.Join("bob", nil)
 	rt.Advance(time.Second)
 	rt.Checkpoint()

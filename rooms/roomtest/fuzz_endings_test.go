@@ -10,7 +10,6 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/leaderboard"
 	"github.com/limpet-games/limpet/rooms/roomtest"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // derby is a match of two halves, at whose end it panics.
@@ -25,6 +24,8 @@ type derby struct {
 		Played int
 	}
 }
+
+var derbyRoutes = []rooms.Route{rooms.OnJoin((*derby).Join), rooms.OnInput((*derby).Input)}
 
 func (d *derby) State() any { return &d.state }
 
@@ -57,16 +58,17 @@ func (d *derby) Timer(r rooms.Room, name string) {
 	}
 }
 
-func (d *derby) Input(rooms.Room, rooms.Member, []byte) {
+func (d *derby) Input(rooms.Room, rooms.Member, []byte) error {
 	if d.rounds > 0 && d.state.Played >= d.rounds {
 		panic("no reward")
 	}
+	return nil
 }
 
 func derbyGame(rate int, rules derby) roomtest.Game {
-	return roomtest.Game{Kinds: []rooms.Kind{methods.Routed(rooms.Kind{
-		Name: "derby", TickRate: rate, MaxMembers: 8, Durability: everySecond, New: func() rooms.Handler { return new(rules) },
-	})}}
+	return roomtest.Game{Kinds: []rooms.Kind{rooms.Kind{
+		Name: "derby", TickRate: rate, MaxMembers: 8, Durability: everySecond, New: func() rooms.Handler { return new(rules) }, Routes: derbyRoutes,
+	}}}
 }
 
 func TestFuzzReachesTheEndOfAMatch(t *testing.T) {

@@ -12,7 +12,6 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 type (
@@ -112,12 +111,12 @@ func (g *pausingBlitz) Recovered(r rooms.Room, down time.Duration) {
 }
 
 func blitzWith(trait string, d rooms.Durability) roomtest.Game {
-	k := methods.Routed(rooms.Kind{Name: "blitz", MaxMembers: 2, Durability: d,
-		New: func() rooms.Handler { return &blitz{trait: trait} }, Routes: []rooms.Route{rooms.OnInput((*blitz).punch)}})
+	k := rooms.Kind{Name: "blitz", MaxMembers: 2, Durability: d,
+		New: func() rooms.Handler { return &blitz{trait: trait} }, Routes: []rooms.Route{rooms.OnInput((*blitz).punch), rooms.OnJoin((*blitz).Join)}}
 	if trait == "pauses" {
-		k.New, k.Routes = func() rooms.Handler { return new(pausingBlitz) }, []rooms.Route{rooms.OnInput((*pausingBlitz).punch)}
+		k.New, k.Routes = func() rooms.Handler { return new(pausingBlitz) }, []rooms.Route{rooms.OnInput((*pausingBlitz).punch), rooms.OnJoin((*pausingBlitz).Join)}
 	}
-	return roomtest.Game{Kinds: []rooms.Kind{methods.Routed(k)}}
+	return roomtest.Game{Kinds: []rooms.Kind{k}}
 }
 
 // fuzzAfter runs Fuzz in a new directory, with a saved script.
@@ -198,8 +197,7 @@ func TestFuzzSeesRefusalsThatAreHeldBack(t *testing.T) {
 		g.Kinds[0].Routes = []rooms.Route{rooms.OnRequest(func(g *blitz, _ rooms.Room, _ rooms.Member, _ EnPrise) (any, error) {
 			g.state.Tries++
 			return nil, rooms.Refuse("illegal")
-		})}
-		g.Kinds[0] = methods.Routed(g.Kinds[0])
+		}), rooms.OnJoin((*blitz).Join)}
 		wantFinding(t, fuzzAfter(t, "", g), `"refusal blitz EnPrise State.Tries"`)
 	}
 }
@@ -236,17 +234,18 @@ type ledgerRoom struct {
 
 func (g *ledgerRoom) State() any { return g }
 
-func (g *ledgerRoom) Input(r rooms.Room, _ rooms.Member, _ []byte) {
+func (g *ledgerRoom) Input(r rooms.Room, _ rooms.Member, _ []byte) error {
 	if len(g.Lines) < g.limit && !r.Now().Before(g.Next) {
 		g.Lines, g.Next = append(g.Lines, string(g.line)), r.Now().Add(g.pause)
 	}
+	return nil
 }
 
 func TestFuzzTellsCapsFromGrowth(t *testing.T) {
 	game := func(lineBytes, limit int, pause time.Duration) roomtest.Game {
-		return roomtest.Game{Kinds: []rooms.Kind{methods.Routed(rooms.Kind{Name: "log", New: func() rooms.Handler {
+		return roomtest.Game{Kinds: []rooms.Kind{rooms.Kind{Name: "log", New: func() rooms.Handler {
 			return &ledgerRoom{line: bytes.Repeat([]byte("x"), lineBytes), limit: limit, pause: pause}
-		}})}}
+		}, Routes: []rooms.Route{rooms.OnInput((*ledgerRoom).Input)}}}}
 	}
 	const flood = "ann join log\nann flood-input log x"
 	endless := game(500, 1<<30, 0)
@@ -277,8 +276,8 @@ func (g *benchRoom) Join(r rooms.Room, m rooms.Member, _ []byte) error {
 }
 
 func TestFuzzCreatesRoomsWithSettings(t *testing.T) {
-	kind := methods.Routed(rooms.Kind{Name: "bench", New: func() rooms.Handler { return new(benchRoom) }, CreatedBy: rooms.Backend,
-		Routes: []rooms.Route{rooms.OnCreate((*benchRoom).create)}})
+	kind := rooms.Kind{Name: "bench", New: func() rooms.Handler { return new(benchRoom) }, CreatedBy: rooms.Backend,
+		Routes: []rooms.Route{rooms.OnCreate((*benchRoom).create), rooms.OnJoin((*benchRoom).Join)}}
 	got := fuzzAfter(t, "", roomtest.Game{Kinds: []rooms.Kind{kind}})
 	wantFinding(t, got, ` create bench {"settings":{"Seats":`)
 	wantFinding(t, got, "index out of range [2]")
@@ -290,11 +289,13 @@ type breeder struct {
 	Children int
 }
 
+var breederRoutes = []rooms.Route{rooms.OnInput((*breeder).Input), rooms.OnMessage((*breeder).Receive)}
+
 func (g *breeder) State() any { return g }
 
-func (*breeder) Receive(rooms.Room, rooms.Message) ([]byte, error) { return nil, nil }
+func (*breeder) Receive(rooms.Room, string, []byte) ([]byte, error) { return nil, nil }
 
-func (g *breeder) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (g *breeder) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	g.Children++
 	switch string(data) { // the test counts the rooms
 	case "rematch":
@@ -302,10 +303,11 @@ func (g *breeder) Input(r rooms.Room, m rooms.Member, data []byte) {
 	case "send":
 		_ = rooms.Send(r, fmt.Sprint("breeder/child", g.Children), data)
 	}
+	return nil
 }
 
 func TestFloodThatCreatesRoomsEnds(t *testing.T) {
-	kind := methods.Routed(rooms.Kind{Name: "breeder", New: func() rooms.Handler { return new(breeder) }, CreatedBy: rooms.Clients | rooms.Rooms})
+	kind := rooms.Kind{Name: "breeder", New: func() rooms.Handler { return new(breeder) }, Routes: breederRoutes, CreatedBy: rooms.Clients | rooms.Rooms}
 	count := func(w *roomtest.World) error { return fmt.Errorf("%d rooms", len(w.Rooms("breeder"))) }
 	for input, want := range map[string]string{"rematch": "AtRest: 2 rooms", "send": "AtRest: 33 rooms"} {
 		wantFinding(t, fuzzAfter(t, "ann join breeder\nann flood-input breeder "+input, roomtest.Game{Kinds: []rooms.Kind{kind}, AtRest: count}), want)

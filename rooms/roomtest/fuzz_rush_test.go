@@ -9,7 +9,6 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // seating runs a function for each join.
@@ -21,7 +20,7 @@ type seating struct {
 func (s *seating) Join(r rooms.Room, m rooms.Member, _ []byte) error { return s.joined(r, m) }
 
 func seatingKind(seats int, joined func(rooms.Room, rooms.Member) error) rooms.Kind {
-	return methods.Routed(rooms.Kind{Name: "table", MaxMembers: seats, New: func() rooms.Handler { return &seating{joined: joined} }})
+	return rooms.Kind{Name: "table", MaxMembers: seats, New: func() rooms.Handler { return &seating{joined: joined} }, Routes: []rooms.Route{rooms.OnJoin((*seating).Join)}}
 }
 
 func TestFuzzTakesTheLastSeat(t *testing.T) {
@@ -39,10 +38,11 @@ func TestFuzzTakesTheLastSeat(t *testing.T) {
 // usher transfers whoever asks to a table.
 type usher struct{ rooms.Base }
 
-func (*usher) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (*usher) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	if string(data) == "sit" {
 		_ = rooms.Transfer(r, rooms.To{Kind: "table", Find: true}, m) // the player may be on the way
 	}
+	return nil
 }
 
 func TestFuzzFillsARoomBehindATransfer(t *testing.T) {
@@ -57,7 +57,7 @@ func TestFuzzFillsARoomBehindATransfer(t *testing.T) {
 		r.SetLabels(map[string]string{"players": strings.Join(names, ",")})
 		return nil
 	})
-	profile := methods.Routed(rooms.Kind{Name: "profile", PerUser: true, New: func() rooms.Handler { return new(usher) }})
+	profile := rooms.Kind{Name: "profile", PerUser: true, New: func() rooms.Handler { return new(usher) }, Routes: []rooms.Route{rooms.OnInput((*usher).Input)}}
 	g := roomtest.Game{Kinds: []rooms.Kind{profile, table}, Join: []string{"profile"}, Words: []string{"sit"}}
 	wantFinding(t, fuzzAfter(t, "", g), "labels were cut")
 	wantFinding(t, record(t, func(t roomtest.T) { roomtest.Fuzz(t, g) }), ".txt fails")
@@ -111,15 +111,15 @@ func (g *archery) Tick(r rooms.Room, _ time.Duration) {
 
 func TestFuzzOnALargeMap(t *testing.T) {
 	game := func(careless bool) roomtest.Game {
-		return roomtest.Game{Kinds: []rooms.Kind{methods.Routed(rooms.Kind{
+		return roomtest.Game{Kinds: []rooms.Kind{rooms.Kind{
 			Name: "archery", MaxMembers: 30, TickRate: 20,
-			Routes: []rooms.Route{rooms.OnInput((*archery).volley), rooms.OnInput((*archery).unbar)},
+			Routes: []rooms.Route{rooms.OnInput((*archery).volley), rooms.OnInput((*archery).unbar), rooms.OnJoin((*archery).Join)},
 			New: func() rooms.Handler {
 				g := &archery{careless: careless}
 				g.state.Map = strings.Repeat("#", 100_000)
 				return g
 			},
-		})}}
+		}}}
 	}
 	wantFinding(t, fuzzAfter(t, "", game(true)), "the archer has left")
 	got := fuzzAfter(t, "", game(false))

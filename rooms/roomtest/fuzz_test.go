@@ -14,7 +14,6 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 type (
@@ -131,16 +130,16 @@ func (g *auction) bid(_ rooms.Room, m rooms.Member, b Bid) (any, error) {
 func marketWith(t *testing.T, bug string) roomtest.Game {
 	release := make(chan struct{})
 	t.Cleanup(func() { close(release) })
-	k := methods.Routed(rooms.Kind{
+	k := rooms.Kind{
 		Name: "market", Durability: rooms.Journal(),
-		Routes: []rooms.Route{rooms.OnInput((*auction).sell), rooms.OnRequest((*auction).bid), rooms.OnRequest((*auction).watch)},
+		Routes: []rooms.Route{rooms.OnInput((*auction).sell), rooms.OnRequest((*auction).bid), rooms.OnRequest((*auction).watch), rooms.OnJoin((*auction).Join)},
 		New: func() rooms.Handler {
 			g := &auction{bug: bug, release: release}
 			g.state.Gold, g.state.Lots = map[rooms.MemberID]int{}, map[rooms.ResponseID]int{}
 			return g
 		},
 		Tasks: map[string]rooms.TaskFunc{"webhook": func(context.Context, rooms.Task) ([]byte, error) { panic("a real service was called") }},
-	})
+	}
 	resumes := func(w *roomtest.World) error {
 		if slices.ContainsFunc(w.Rooms("market"), func(rt *roomtest.Room) bool { return rt.Handler().(*auction).state.Paused }) {
 			return errors.New("the market is paused")
@@ -284,6 +283,6 @@ func (s *turnstile) Join(r rooms.Room, m rooms.Member, _ []byte) error {
 
 func TestFuzzStepsTakeTime(t *testing.T) {
 	t.Chdir(t.TempDir()) // for a failing script
-	kind := methods.Routed(rooms.Kind{Name: "turnstile", New: func() rooms.Handler { return new(turnstile) }, Durability: rooms.Journal()})
+	kind := rooms.Kind{Name: "turnstile", New: func() rooms.Handler { return new(turnstile) }, Routes: []rooms.Route{rooms.OnJoin((*turnstile).Join)}, Durability: rooms.Journal()}
 	roomtest.Fuzz(t, roomtest.Game{Kinds: []rooms.Kind{kind}})
 }

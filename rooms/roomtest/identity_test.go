@@ -7,14 +7,15 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // doorman records what it knows of all members whenever one joins.
 type doorman struct{ Seen []string }
 
+var doormanRoutes = []rooms.Route{rooms.OnJoin((*doorman).Join), rooms.OnInput((*doorman).Input)}
+
 func (d *doorman) State() any                                   { return d }
-func (d *doorman) Input(rooms.Room, rooms.Member, []byte)       {}
+func (d *doorman) Input(rooms.Room, rooms.Member, []byte) error { return nil }
 func (d *doorman) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
 
 func (d *doorman) Join(r rooms.Room, joiner rooms.Member, _ []byte) error {
@@ -26,7 +27,7 @@ func (d *doorman) Join(r rooms.Room, joiner rooms.Member, _ []byte) error {
 }
 
 func TestGuestsAndAddressesAreReplayed(t *testing.T) {
-	rt := roomtest.New(t, methods.Routed(rooms.Kind{Name: "club", Durability: rooms.Journal(), New: func() rooms.Handler { return &doorman{} }}))
+	rt := roomtest.New(t, rooms.Kind{Name: "club", Durability: rooms.Journal(), New: func() rooms.Handler { return &doorman{} }, Routes: doormanRoutes})
 	seen := func() []string { return rt.Handler().(*doorman).Seen }
 	join := func(id roomtest.Identity) *roomtest.Player {
 		p, err := rt.TryJoinAs(id, nil)

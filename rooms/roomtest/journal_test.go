@@ -10,7 +10,6 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // market sells each input to whoever sent it, once that is safe.
@@ -19,26 +18,29 @@ type market struct {
 	stray func() string `cbor:"-"`
 }
 
+var marketRoutes = []rooms.Route{rooms.OnJoin((*market).Join), rooms.OnInput((*market).Input)}
+
 func (k *market) State() any                                   { return &k.book }
 func (k *market) Join(rooms.Room, rooms.Member, []byte) error  { return nil }
 func (k *market) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
 func (k *market) Tick(r rooms.Room, dt time.Duration)          { r.All().Send([]byte("tick")) }
 
-func (k *market) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (k *market) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	sold := fmt.Sprintf("%s at %d for %d", data, r.Now().UnixMilli(), r.Rand().IntN(100))
 	if strings.HasPrefix(string(data), "luck") && k.stray != nil {
 		sold += k.stray()
 	}
 	k.book.Sold = append(k.book.Sold, sold)
 	if string(data) == "luck alone" { // no event comes of it
-		return
+		return nil
 	}
 	r.Durable(func() { m.Send([]byte("safe: " + sold)) })
+	return nil
 }
 
 func marketKind(stray func() string) rooms.Kind {
-	return methods.Routed(rooms.Kind{Name: "market", TickRate: 4, Durability: rooms.Journal(),
-		New: func() rooms.Handler { return &market{stray: stray} }})
+	return rooms.Kind{Name: "market", TickRate: 4, Durability: rooms.Journal(),
+		New: func() rooms.Handler { return &market{stray: stray} }, Routes: marketRoutes}
 }
 
 func TestNobodyNoticesTheCrashOfAJournaledRoom(t *testing.T) {
@@ -108,12 +110,13 @@ type till struct {
 func (k *till) State() any               { return &k.sold }
 func (k *till) Timer(rooms.Room, string) {}
 
-func (k *till) Input(r rooms.Room, m rooms.Member, _ []byte) {
+func (k *till) Input(r rooms.Room, m rooms.Member, _ []byte) error {
 	k.also(r)
 	r.Durable(func() {
 		k.sold++
 		m.Send([]byte("sold"))
 	})
+	return nil
 }
 
 // A checkpoint cannot contain a function of Durable, so that must run first.
@@ -123,10 +126,10 @@ func TestUrgentCheckpointLosesNoFunctionOfDurable(t *testing.T) {
 		"first alarm":               func(r rooms.Room) { _ = rooms.SetAlarm(r, "restock", r.Now().Add(time.Hour)) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			rt := roomtest.New(t, methods.Routed(rooms.Kind{
-				Name: "till", Durability: rooms.Journal(), New: func() rooms.Handler { return &till{also: also} },
+			rt := roomtest.New(t, rooms.Kind{
+				Name: "till", Durability: rooms.Journal(), New: func() rooms.Handler { return &till{also: also} }, Routes: []rooms.Route{rooms.OnInput((*till).Input)},
 				Tasks: map[string]rooms.TaskFunc{"post": func(context.Context, rooms.Task) ([]byte, error) { return nil, nil }},
-			}))
+			})
 			ann := rt.Join("ann", nil)
 			rt.Crash()
 			ann.Input("buy")

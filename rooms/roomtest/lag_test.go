@@ -8,7 +8,6 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // rewinder records what each input and request reads. It shares its whole state.
@@ -19,6 +18,8 @@ type rewinder struct {
 	Read  []string
 }
 
+var rewinderRoutes = []rooms.Route{rooms.OnInput((*rewinder).Input), rooms.OnRequest((*rewinder).Request)}
+
 func (g *rewinder) State() any         { return g }
 func (g *rewinder) Shared() rooms.View { return g }
 
@@ -27,21 +28,22 @@ func (g *rewinder) Tick(r rooms.Room, _ time.Duration) {
 	g.Past.Add(r.Now(), g.Ticks)
 }
 
-func (g *rewinder) Input(r rooms.Room, m rooms.Member, _ []byte) {
+func (g *rewinder) Input(r rooms.Room, m rooms.Member, _ []byte) error {
 	then, _, _ := g.Past.At(rooms.ViewTime(m))
 	g.Read = append(g.Read, fmt.Sprint(rooms.RTT(m), r.Now().Sub(rooms.ViewTime(m)), g.Ticks-then))
+	return nil
 }
 
 func (g *rewinder) Request(r rooms.Room, m rooms.Member, _ []byte) ([]byte, error) {
-	g.Input(r, m, nil)
+	_ = g.Input(r, m, nil)
 	return nil, nil
 }
 
 func TestViewTimeIsLimitedAndSurvivesCrashes(t *testing.T) {
 	for _, d := range []rooms.Durability{rooms.Checkpoint(time.Hour), rooms.Journal()} {
-		rt := roomtest.New(t, methods.Routed(rooms.Kind{
-			Name: "k", New: func() rooms.Handler { return new(rewinder) }, Durability: d, MaxRewind: 400 * time.Millisecond,
-		}))
+		rt := roomtest.New(t, rooms.Kind{
+			Name: "k", New: func() rooms.Handler { return new(rewinder) }, Routes: rewinderRoutes, Durability: d, MaxRewind: 400 * time.Millisecond,
+		})
 		ann := rt.Join("ann", nil)
 		ann.SetRTT(100 * time.Millisecond)
 		rt.Advance(2 * time.Second)

@@ -6,11 +6,12 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // lobby leads the first two that come to a match.
 type lobby struct{ state struct{ Came int } }
+
+var lobbyRoutes = []rooms.Route{rooms.OnJoin((*lobby).Join), rooms.OnInput((*lobby).Input)}
 
 func (l *lobby) State() any { return &l.state }
 
@@ -31,12 +32,12 @@ func (l *lobby) Join(r rooms.Room, m rooms.Member, data []byte) error {
 	return err
 }
 
-func (l *lobby) Input(rooms.Room, rooms.Member, []byte)       {}
+func (l *lobby) Input(rooms.Room, rooms.Member, []byte) error { return nil }
 func (l *lobby) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
 
 func TestPlayersAreLedOn(t *testing.T) {
 	for _, durability := range []rooms.Durability{rooms.None(), rooms.Checkpoint(time.Second), rooms.Journal()} {
-		rt := roomtest.New(t, methods.Routed(rooms.Kind{Name: "lobby", New: func() rooms.Handler { return &lobby{} }, Durability: durability}))
+		rt := roomtest.New(t, rooms.Kind{Name: "lobby", New: func() rooms.Handler { return &lobby{} }, Routes: lobbyRoutes, Durability: durability})
 		ann, bob := rt.Join("ann", nil), rt.Join("bob", nil)
 		if durability != rooms.None() {
 			rt.Crash()

@@ -9,7 +9,6 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -59,10 +58,10 @@ func (d *den) decamp(r rooms.Room, _ rooms.Member, in Decamp) (err error) {
 }
 
 func denKind() rooms.Kind {
-	return methods.Routed(rooms.Kind{
+	return rooms.Kind{
 		Name: "den", New: func() rooms.Handler { return &den{} }, MaxMembers: 8, MaxSpectators: 5, CreatedBy: rooms.Clients,
-		Routes: []rooms.Route{rooms.OnCreate((*den).create), rooms.OnInput((*den).decamp)},
-	})
+		Routes: []rooms.Route{rooms.OnCreate((*den).create), rooms.OnInput((*den).decamp), rooms.OnJoin((*den).Join)},
+	}
 }
 
 func foundDen(t *testing.T, w *roomtest.World, room string, s denSettings) *roomtest.Player {
@@ -103,8 +102,8 @@ func TestRoomKeepsItsOwnSeats(t *testing.T) {
 func TestCreateAsIsChecked(t *testing.T) {
 	k, trusting := denKind(), denKind()
 	k.CreatedBy = rooms.Backend
-	trusting.Name, trusting.Routes = "trusting", []rooms.Route{rooms.OnConfigure((*den).create)}
-	w := roomtest.NewWorld(t, k, methods.Routed(trusting))
+	trusting.Name, trusting.Routes = "trusting", []rooms.Route{rooms.OnConfigure((*den).create), rooms.OnJoin((*den).Join)}
+	w := roomtest.NewWorld(t, k, trusting)
 	for _, c := range []struct {
 		room     string
 		settings any
@@ -161,12 +160,16 @@ func TestSpectatorsFollow(t *testing.T) {
 
 func TestFollowingSpectatorsAreAdmittedAndMayReturn(t *testing.T) {
 	k := denKind()
-	k = methods.Admitting(k, func(_ context.Context, a rooms.Applicant) ([]byte, error) {
+	admit := func(_ context.Context, a rooms.Applicant) ([]byte, error) {
 		if a.User == "spy" && a.Room == "den/next" {
 			return nil, rooms.Refuse("not public")
 		}
 		return nil, nil
-	})
+	}
+	k.Routes = []rooms.Route{
+		rooms.OnCreate((*den).create), rooms.OnInput((*den).decamp),
+		rooms.OnAdmit(admit, func(d *den, r rooms.Room, m rooms.Member, data, _ []byte) error { return d.Join(r, m, data) }),
+	}
 	w := roomtest.NewWorld(t, k)
 	ann := w.Join("den/first", "ann", nil)
 	first := ann.Room()

@@ -11,7 +11,6 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // clerk treats inputs, commands, requests and messages as instructions, and logs messages and outcomes.
@@ -22,6 +21,14 @@ type clerk struct {
 		Deferred []rooms.ResponseID
 		AtStop   string
 	}
+}
+
+var clerkRoutes = []rooms.Route{
+	rooms.OnInput((*clerk).Input),
+	rooms.OnRequest((*clerk).Request),
+	rooms.OnMessage((*clerk).Receive),
+	rooms.OnReply((*clerk).Reply),
+	rooms.OnCommand((*clerk).Command),
 }
 
 func (c *clerk) State() any { return &c.state }
@@ -75,7 +82,10 @@ func (c *clerk) note(r rooms.Room, text string) {
 	}
 }
 
-func (c *clerk) Input(r rooms.Room, _ rooms.Member, data []byte)   { c.note(r, string(data)) }
+func (c *clerk) Input(r rooms.Room, _ rooms.Member, data []byte) error {
+	c.note(r, string(data))
+	return nil
+}
 func (c *clerk) Timer(r rooms.Room, name string)                   { c.note(r, name) }
 func (c *clerk) Stop(r rooms.Room)                                 { c.note(r, c.state.AtStop) }
 func (c *clerk) Command(r rooms.Room, data []byte) ([]byte, error) { return c.do(r, string(data)) }
@@ -84,12 +94,12 @@ func (c *clerk) Request(r rooms.Room, _ rooms.Member, data []byte) ([]byte, erro
 	return c.do(r, string(data))
 }
 
-func (c *clerk) Receive(r rooms.Room, msg rooms.Message) ([]byte, error) {
-	c.state.Log = append(c.state.Log, fmt.Sprintf("%s: %.20s", msg.From, msg.Data))
-	return c.do(r, string(msg.Data))
+func (c *clerk) Receive(r rooms.Room, from string, data []byte) ([]byte, error) {
+	c.state.Log = append(c.state.Log, fmt.Sprintf("%s: %.20s", from, data))
+	return c.do(r, string(data))
 }
 
-func (c *clerk) Reply(_ rooms.Room, sent rooms.Message, reply []byte, err error) {
+func (c *clerk) Reply(_ rooms.Room, to string, _ []byte, reply []byte, err error) {
 	text := fmt.Sprintf("%.20s", reply)
 	switch _, refused := errors.AsType[*rooms.Refusal](err); {
 	case refused:
@@ -99,11 +109,11 @@ func (c *clerk) Reply(_ rooms.Room, sent rooms.Message, reply []byte, err error)
 	case err != nil:
 		text = "failed: " + err.Error()
 	}
-	c.state.Log = append(c.state.Log, fmt.Sprintf("%s <- %s", text, sent.To))
+	c.state.Log = append(c.state.Log, fmt.Sprintf("%s <- %s", text, to))
 }
 
 func clerkKind(name string, d rooms.Durability) rooms.Kind {
-	return methods.Routed(rooms.Kind{Name: name, New: func() rooms.Handler { return new(clerk) }, Durability: d, CreatedBy: rooms.Clients | rooms.Rooms})
+	return rooms.Kind{Name: name, New: func() rooms.Handler { return new(clerk) }, Routes: clerkRoutes, Durability: d, CreatedBy: rooms.Clients | rooms.Rooms}
 }
 
 // forClerks runs a test in a world of each durability that survives a crash.
@@ -112,7 +122,7 @@ func forClerks(t *testing.T, test func(*testing.T, *roomtest.World)) {
 		t.Run(name, func(t *testing.T) {
 			backend := clerkKind("backend", d)
 			backend.CreatedBy = rooms.Backend
-			deaf := methods.Routed(rooms.Kind{Name: "deaf", New: func() rooms.Handler { return new(rooms.Base) }, CreatedBy: rooms.Rooms})
+			deaf := rooms.Kind{Name: "deaf", New: func() rooms.Handler { return new(rooms.Base) }, CreatedBy: rooms.Rooms}
 			test(t, roomtest.NewWorld(t, clerkKind("k", d), clerkKind("volatile", rooms.None()), backend, deaf))
 		})
 	}

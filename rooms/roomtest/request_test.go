@@ -6,7 +6,6 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // shop sells what is left.
@@ -14,10 +13,15 @@ type shop struct {
 	book struct{ Left int }
 }
 
+var shopRoutes = []rooms.Route{rooms.OnJoin((*shop).Join), rooms.OnInput((*shop).Input), rooms.OnRequest((*shop).Request)}
+
 func (s *shop) State() any                                   { return &s.book }
 func (s *shop) Join(rooms.Room, rooms.Member, []byte) error  { return nil }
 func (s *shop) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
-func (s *shop) Input(r rooms.Room, m rooms.Member, _ []byte) { s.book.Left++ }
+func (s *shop) Input(r rooms.Room, m rooms.Member, _ []byte) error {
+	s.book.Left++
+	return nil
+}
 
 func (s *shop) Request(r rooms.Room, m rooms.Member, data []byte) ([]byte, error) {
 	switch {
@@ -33,7 +37,7 @@ func (s *shop) Request(r rooms.Room, m rooms.Member, data []byte) ([]byte, error
 
 func TestRequest(t *testing.T) {
 	for _, d := range []rooms.Durability{{}, rooms.Journal()} {
-		rt := roomtest.New(t, methods.Routed(rooms.Kind{Name: "shop", New: func() rooms.Handler { return &shop{} }, Durability: d}))
+		rt := roomtest.New(t, rooms.Kind{Name: "shop", New: func() rooms.Handler { return &shop{} }, Routes: shopRoutes, Durability: d})
 		ann := rt.Join("ann", nil)
 		ann.Input("deliver")
 		ann.Input("deliver")

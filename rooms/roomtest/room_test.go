@@ -8,7 +8,6 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 func texts(ms []roomtest.Message) string {
@@ -146,7 +145,10 @@ func (l *lossy) State() any { return &l.state }
 
 func (l *lossy) Join(rooms.Room, rooms.Member, []byte) error { return nil }
 
-func (l *lossy) Input(rooms.Room, rooms.Member, []byte) { l.state.Next = func() {} }
+func (l *lossy) Input(rooms.Room, rooms.Member, []byte) error {
+	l.state.Next = func() {}
+	return nil
+}
 
 // hidden has a state of which nothing would be saved.
 type hidden struct {
@@ -166,8 +168,9 @@ type pawn struct{ at [2]int }
 
 func (p *pawns) State() any { return &p.state }
 
-func (p *pawns) Input(rooms.Room, rooms.Member, []byte) {
+func (p *pawns) Input(rooms.Room, rooms.Member, []byte) error {
 	p.state.Sides = map[string][]pawn{"white": {{at: [2]int{1, 2}}}}
+	return nil
 }
 
 // keeper keeps members, which are valid only during a call.
@@ -181,8 +184,13 @@ func (k *keeper) State() any { return &k.state }
 // timeless sets timers that would call nothing.
 type timeless struct{}
 
-func (timeless) Join(rooms.Room, rooms.Member, []byte) error        { return nil }
-func (timeless) Input(r rooms.Room, _ rooms.Member, _ []byte)       { r.SetTimer("turn", time.Second) }
+var timelessRoutes = []rooms.Route{rooms.OnJoin(timeless.Join), rooms.OnInput(timeless.Input)}
+
+func (timeless) Join(rooms.Room, rooms.Member, []byte) error { return nil }
+func (timeless) Input(r rooms.Room, _ rooms.Member, _ []byte) error {
+	r.SetTimer("turn", time.Second)
+	return nil
+}
 func (timeless) Leave(r rooms.Room, m rooms.Member, _ rooms.Reason) {}
 
 func wantReport(t *testing.T, want string, run func(t roomtest.T)) {
@@ -201,8 +209,18 @@ func wantReport(t *testing.T, want string, run func(t roomtest.T)) {
 	}
 }
 
+// inputHandler is any handler with a method for raw inputs.
+type inputHandler interface {
+	rooms.Handler
+	Input(rooms.Room, rooms.Member, []byte) error
+}
+
+var inputRoutes = []rooms.Route{rooms.OnInput(inputHandler.Input)}
+
 func TestKitReportsFaultyKinds(t *testing.T) {
-	kind := func(h func() rooms.Handler) rooms.Kind { return methods.Routed(rooms.Kind{Name: "faulty", New: h}) }
+	kind := func(h func() rooms.Handler, routes ...rooms.Route) rooms.Kind {
+		return rooms.Kind{Name: "faulty", New: h, Routes: routes}
+	}
 	for _, tc := range []struct {
 		name, want string
 		run        func(t roomtest.T)
@@ -214,27 +232,27 @@ func TestKitReportsFaultyKinds(t *testing.T) {
 			roomtest.New(t, tallyKind()).Join("ann", nil).Input("big")
 		}},
 		{"state that can't be saved", "unsupported type", func(t roomtest.T) {
-			rt := roomtest.New(t, kind(func() rooms.Handler { return &lossy{} }))
+			rt := roomtest.New(t, kind(func() rooms.Handler { return &lossy{} }, rooms.OnJoin((*lossy).Join), rooms.OnInput((*lossy).Input)))
 			rt.Join("ann", nil).Input("")
 			rt.Checkpoint()
 		}},
 		{"state with two names for one value", "copies: State.Current and State.Party", func(t roomtest.T) {
-			roomtest.New(t, kind(func() rooms.Handler { return &raid{} })).Join("ann", nil).Input("")
+			roomtest.New(t, kind(func() rooms.Handler { return &raid{} }, inputRoutes...)).Join("ann", nil).Input("")
 		}},
 		{"state without exported fields", "State.sum is unexported", func(t roomtest.T) {
-			roomtest.New(t, kind(func() rooms.Handler { return &hidden{} }))
+			roomtest.New(t, kind(func() rooms.Handler { return &hidden{} }, rooms.OnJoin((*hidden).Join), rooms.OnInput((*hidden).Input)))
 		}},
 		{"state with a part without exported fields", "State.Sides.at is unexported", func(t roomtest.T) {
-			roomtest.New(t, kind(func() rooms.Handler { return &pawns{} }))
+			roomtest.New(t, kind(func() rooms.Handler { return &pawns{} }, rooms.OnJoin((*pawns).Join), rooms.OnInput((*pawns).Input)))
 		}},
 		{"state with a member", "State.Turn.Of holds a rooms.Member, which is valid only during a call", func(t roomtest.T) {
-			roomtest.New(t, kind(func() rooms.Handler { return &keeper{} }))
+			roomtest.New(t, kind(func() rooms.Handler { return &keeper{} }, rooms.OnJoin((*keeper).Join), rooms.OnInput((*keeper).Input)))
 		}},
 		{"timer that would call nothing", `timer "turn": handler roomtest_test.timeless has no method Timer`, func(t roomtest.T) {
-			roomtest.New(t, kind(func() rooms.Handler { return timeless{} })).Join("ann", nil).Input("")
+			roomtest.New(t, kind(func() rooms.Handler { return timeless{} }, rooms.OnJoin(timeless.Join), rooms.OnInput(timeless.Input))).Join("ann", nil).Input("")
 		}},
 		{"grace without its unit", "Grace is 30ns, want 1ms or more", func(t roomtest.T) {
-			roomtest.New(t, methods.Routed(rooms.Kind{Name: "faulty", New: func() rooms.Handler { return timeless{} }, Grace: 30}))
+			roomtest.New(t, rooms.Kind{Name: "faulty", New: func() rooms.Handler { return timeless{} }, Routes: timelessRoutes, Grace: 30})
 		}},
 		{"no message", `no message for "ann"`, func(t roomtest.T) {
 			p := roomtest.New(t, tallyKind()).Join("ann", nil)
@@ -261,7 +279,8 @@ type raid struct {
 
 func (r *raid) State() any { return r }
 
-func (r *raid) Input(rooms.Room, rooms.Member, []byte) {
+func (r *raid) Input(rooms.Room, rooms.Member, []byte) error {
 	r.Party = []int{9, 9}
 	r.Current = &r.Party[1]
+	return nil
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 func standWith(routes ...rooms.Route) rooms.Kind {
@@ -42,12 +41,15 @@ func TestInputSentAsRequestFails(t *testing.T) {
 // inputStand has an Input of its own.
 type inputStand struct{ stand }
 
-func (s *inputStand) Input(_ rooms.Room, _ rooms.Member, data []byte) { s.Raw += string(data) }
+func (s *inputStand) Input(_ rooms.Room, _ rooms.Member, data []byte) error {
+	s.Raw += string(data)
+	return nil
+}
 
 func TestOwnInputGetsRequestTypes(t *testing.T) {
-	kind := standWith(rooms.OnRequest((*inputStand).buy))
+	kind := standWith(rooms.OnRequest((*inputStand).buy), rooms.OnInput((*inputStand).Input))
 	kind.New = func() rooms.Handler { return &inputStand{} }
-	rt := roomtest.New(t, methods.Routed(kind))
+	rt := roomtest.New(t, kind)
 	ann := rt.Join("ann", nil)
 	ann.Input(`{"type":"Buy"}`)
 	if got := rt.Handler().(*inputStand).Raw; got != `{"type":"Buy"}` || ann.Failed() != nil {

@@ -5,13 +5,14 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // chairs says who sits where.
 type chairs struct {
 	state struct{ By map[string]string }
 }
+
+var chairsRoutes = []rooms.Route{rooms.OnJoin((*chairs).Join), rooms.OnInput((*chairs).Input)}
 
 func (c *chairs) State() any { return &c.state }
 
@@ -23,7 +24,7 @@ func (c *chairs) Join(_ rooms.Room, m rooms.Member, _ []byte) error {
 	return nil
 }
 
-func (c *chairs) Input(rooms.Room, rooms.Member, []byte) {}
+func (c *chairs) Input(rooms.Room, rooms.Member, []byte) error { return nil }
 
 func (c *chairs) Leave(_ rooms.Room, m rooms.Member, _ rooms.Reason) { delete(c.state.By, m.Seat()) }
 
@@ -33,7 +34,7 @@ func TestOneMemberASeat(t *testing.T) {
 	red := map[string]any{"limpet": map[string]any{"seat": "red"}}
 	blue := map[string]any{"limpet": map[string]any{"seat": "blue"}}
 	handler := &chairs{}
-	rt := roomtest.New(t, methods.Routed(rooms.Kind{Name: "chairs", New: func() rooms.Handler { handler = &chairs{}; return handler }}))
+	rt := roomtest.New(t, rooms.Kind{Name: "chairs", New: func() rooms.Handler { handler = &chairs{}; return handler }, Routes: chairsRoutes})
 	join := func(user string, claims any) (*roomtest.Player, error) { return rt.TryJoinWith(user, nil, claims) }
 	ann, err := join("ann", red)
 	if err != nil {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // cards is a kind whose players draw cards, and play them to a pile that all see.
@@ -16,6 +15,8 @@ type cards struct {
 	state cardState
 	look  func(*cards) `cbor:"-"` // what Shared does beside looking
 }
+
+var cardsRoutes = []rooms.Route{rooms.OnJoin((*cards).Join), rooms.OnInput((*cards).Input)}
 
 type cardState struct {
 	Table cardTable
@@ -28,12 +29,12 @@ type cardTable struct {
 }
 
 func cardKind(look func(*cards)) rooms.Kind {
-	return methods.Routed(rooms.Kind{Name: "cards", New: func() rooms.Handler {
+	return rooms.Kind{Name: "cards", New: func() rooms.Handler {
 		g := &cards{look: look}
 		g.state.Table.Hand = rooms.Own[[]string]{}
 		g.state.Deck = []string{"2s", "7h", "Qc", "3d", "Ks", "9c"}
 		return g
-	}, Grace: 10 * time.Second})
+	}, Routes: cardsRoutes, Grace: 10 * time.Second}
 }
 
 func (g *cards) State() any { return &g.state }
@@ -51,12 +52,13 @@ func (g *cards) Join(_ rooms.Room, m rooms.Member, _ []byte) error {
 	return nil
 }
 
-func (g *cards) Input(_ rooms.Room, m rooms.Member, data []byte) {
+func (g *cards) Input(_ rooms.Room, m rooms.Member, data []byte) error {
 	t := &g.state.Table
 	if i := slices.Index(t.Hand[m.ID()], string(data)); i >= 0 {
 		t.Hand[m.ID()] = slices.Delete(t.Hand[m.ID()], i, i+1)
 		t.Pile = append(t.Pile, string(data))
 	}
+	return nil
 }
 
 func (g *cards) Leave(_ rooms.Room, m rooms.Member, _ rooms.Reason) {
@@ -145,14 +147,16 @@ type show struct {
 	look func(rooms.Room) `cbor:"-"`
 }
 
+var showRoutes = []rooms.Route{rooms.OnJoin((*show).Join), rooms.OnInput((*show).Input)}
+
 func showKind(view func() any, look func(rooms.Room)) rooms.Kind {
-	return methods.Routed(rooms.Kind{Name: "show", New: func() rooms.Handler { return &show{view: view(), look: look} }})
+	return rooms.Kind{Name: "show", New: func() rooms.Handler { return &show{view: view(), look: look} }, Routes: showRoutes}
 }
 
 func (s *show) Start(r rooms.Room, _ rooms.Start)            { s.room = r }
 func (s *show) State() any                                   { return s.view }
 func (s *show) Join(rooms.Room, rooms.Member, []byte) error  { return nil }
-func (s *show) Input(rooms.Room, rooms.Member, []byte)       {}
+func (s *show) Input(rooms.Room, rooms.Member, []byte) error { return nil }
 func (s *show) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
 func (s *show) Shared() rooms.View {
 	if s.look != nil && s.room != nil {
@@ -166,6 +170,8 @@ type lounge struct {
 	state struct{ Seats map[rooms.MemberID]*chair }
 }
 
+var loungeRoutes = []rooms.Route{rooms.OnJoin((*lounge).Join), rooms.OnInput((*lounge).Input)}
+
 type chair struct{ Here rooms.Connected }
 
 func (l *lounge) State() any         { return &l.state }
@@ -174,16 +180,16 @@ func (l *lounge) Join(_ rooms.Room, m rooms.Member, _ []byte) error {
 	l.state.Seats[m.ID()] = &chair{}
 	return nil
 }
-func (l *lounge) Input(rooms.Room, rooms.Member, []byte)             {}
+func (l *lounge) Input(rooms.Room, rooms.Member, []byte) error       { return nil }
 func (l *lounge) Leave(_ rooms.Room, m rooms.Member, _ rooms.Reason) { delete(l.state.Seats, m.ID()) }
 
 func TestPlayersSeeWhoIsConnected(t *testing.T) {
 	for _, d := range []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()} {
-		rt := roomtest.New(t, methods.Routed(rooms.Kind{Name: "lounge", Durability: d, Grace: 10 * time.Second, New: func() rooms.Handler {
+		rt := roomtest.New(t, rooms.Kind{Name: "lounge", Durability: d, Grace: 10 * time.Second, New: func() rooms.Handler {
 			l := &lounge{}
 			l.state.Seats = map[rooms.MemberID]*chair{}
 			return l
-		}}))
+		}, Routes: loungeRoutes})
 		ann, bob := rt.Join("ann", nil), rt.Join("bob", nil)
 		want := func(when, want string) {
 			t.Helper()

@@ -10,7 +10,6 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 type ball struct{ X int }
@@ -35,7 +34,7 @@ func (g *cupFinal) Join(r rooms.Room, m rooms.Member, _ []byte) error {
 	return nil
 }
 
-func (g *cupFinal) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (g *cupFinal) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	g.Goals++
 	g.Balls = rooms.Near[int, ball]{g.Goals / 7: {1000 + g.Goals}}
 	r.AllBut(m).Send(fmt.Append(nil, "goal ", g.Goals))
@@ -43,14 +42,15 @@ func (g *cupFinal) Input(r rooms.Room, m rooms.Member, data []byte) {
 	if string(data) == "end" {
 		r.Close("ann wins")
 	}
+	return nil
 }
 
 func finalKind(d rooms.Durability, delay time.Duration) rooms.Kind {
-	return methods.Routed(rooms.Kind{
+	return rooms.Kind{
 		Name: "final", New: func() rooms.Handler { return new(cupFinal) }, Durability: d, MaxMembers: 1,
 		MaxSpectators: 2, SpectatorDelay: delay, SpectatorReach: math.Inf(1),
-		Routes: []rooms.Route{rooms.OnSpectate(func(*cupFinal, rooms.Room, rooms.Member, []byte) error { return nil })},
-	})
+		Routes: []rooms.Route{rooms.OnSpectate(func(*cupFinal, rooms.Room, rooms.Member, []byte) error { return nil }), rooms.OnInput((*cupFinal).Input), rooms.OnJoin((*cupFinal).Join)},
+	}
 }
 
 func wantWatched(t *testing.T, fan *roomtest.Player, goals int, messages string) {
@@ -137,12 +137,14 @@ func TestLateSpectatorGetsTheDelayedState(t *testing.T) {
 func TestSpectatorsAreRejected(t *testing.T) {
 	kind := finalKind(rooms.None(), 0)
 	kind.SpectatorReach = 0
-	kind = methods.Admitting(kind, func(_ context.Context, a rooms.Applicant) ([]byte, error) {
+	admit := func(_ context.Context, a rooms.Applicant) ([]byte, error) {
 		if a.Spectator && a.User == "ann" {
 			return nil, rooms.Refuse("no peeking")
 		}
 		return nil, nil
-	})
+	}
+	kind.Routes[len(kind.Routes)-1] = rooms.OnAdmit(admit, // in place of OnJoin
+		func(f *cupFinal, r rooms.Room, m rooms.Member, data, _ []byte) error { return f.Join(r, m, data) })
 	rt := roomtest.New(t, kind)
 	try := func(user, want string) {
 		t.Helper()

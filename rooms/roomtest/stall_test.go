@@ -7,14 +7,15 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // diary is a room that keeps what happened.
 type diary struct{ state struct{ Pages []string } }
 
+var diaryRoutes = []rooms.Route{rooms.OnJoin((*diary).Join), rooms.OnInput((*diary).Input)}
+
 func diaryKind(d rooms.Durability) rooms.Kind {
-	return methods.Routed(rooms.Kind{Name: "diary", TickRate: 10, Durability: d, New: func() rooms.Handler { return &diary{} }})
+	return rooms.Kind{Name: "diary", TickRate: 10, Durability: d, New: func() rooms.Handler { return &diary{} }, Routes: diaryRoutes}
 }
 
 func (d *diary) State() any { return &d.state }
@@ -28,7 +29,10 @@ func (d *diary) Join(r rooms.Room, m rooms.Member, data []byte) error {
 }
 
 func (d *diary) Leave(r rooms.Room, m rooms.Member, why rooms.Reason) { d.note("leave %s", m.User()) }
-func (d *diary) Input(r rooms.Room, m rooms.Member, data []byte)      { d.note("%s", data) }
+func (d *diary) Input(r rooms.Room, m rooms.Member, data []byte) error {
+	d.note("%s", data)
+	return nil
+}
 
 func (d *diary) Tick(r rooms.Room, dt time.Duration) {
 	if dt > 100*time.Millisecond {
@@ -92,14 +96,16 @@ type found struct {
 }
 
 func (f *found) Start(r rooms.Room, why rooms.Start) { f.name, f.labels = r.Name(), r.Labels() }
-func (f *found) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (f *found) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	r.SetLocked(string(data) == "lock")
 	r.SetPrivate(string(data) == "hide")
+	return nil
 }
 
 func TestNameAndLabels(t *testing.T) {
 	kind := diaryKind(rooms.None())
 	kind.New = func() rooms.Handler { return &found{} }
+	kind.Routes = []rooms.Route{rooms.OnJoin((*found).Join), rooms.OnInput((*found).Input)}
 	rt := roomtest.NewWith(t, kind, "reef-7", map[string]string{"pool": "gold", "map": "reef"})
 	if f := rt.Handler().(*found); f.name != "reef-7" || f.labels["map"] != "reef" || rt.Labels()["pool"] != "gold" {
 		t.Errorf("the room is %q with %v", f.name, f.labels)

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // tally is a small kind: members add numbers, everybody hears the sum.
@@ -18,12 +17,14 @@ type tally struct {
 	ticks int `cbor:"-"`
 }
 
+var tallyRoutes = []rooms.Route{rooms.OnJoin((*tally).Join), rooms.OnInput((*tally).Input)}
+
 func tallyKind() rooms.Kind {
-	return methods.Routed(rooms.Kind{Name: "tally", New: func() rooms.Handler {
+	return rooms.Kind{Name: "tally", New: func() rooms.Handler {
 		t := &tally{}
 		t.Book.Scores = map[rooms.MemberID]int{}
 		return t
-	}, MaxMembers: 3, Grace: 10 * time.Second, TickRate: 10})
+	}, Routes: tallyRoutes, MaxMembers: 3, Grace: 10 * time.Second, TickRate: 10}
 }
 
 func (t *tally) State() any { return &t.Book }
@@ -38,7 +39,7 @@ func (t *tally) Join(r rooms.Room, m rooms.Member, data []byte) error {
 
 func (t *tally) Sync(r rooms.Room, m rooms.Member) { m.Send(t.sum()) }
 
-func (t *tally) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (t *tally) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	switch s := string(data); s {
 	case "boom":
 		panic("boom")
@@ -60,6 +61,7 @@ func (t *tally) Input(r rooms.Room, m rooms.Member, data []byte) {
 		t.Book.Scores[m.ID()] += n
 		r.All().Send(t.sum())
 	}
+	return nil
 }
 
 func (t *tally) Timer(r rooms.Room, name string)                    { r.All().Send([]byte(name)) }

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // poster posts each input, and notes what comes of it.
@@ -19,9 +18,14 @@ type poster struct {
 	got []string `cbor:"-"`
 }
 
+var posterRoutes = []rooms.Route{rooms.OnJoin((*poster).Join), rooms.OnInput((*poster).Input)}
+
 func (p *poster) Join(rooms.Room, rooms.Member, []byte) error { return nil }
 
-func (p *poster) Input(r rooms.Room, _ rooms.Member, data []byte) { _ = rooms.RunTask(r, "post", data) }
+func (p *poster) Input(r rooms.Room, _ rooms.Member, data []byte) error {
+	_ = rooms.RunTask(r, "post", data)
+	return nil
+}
 
 func (p *poster) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
 
@@ -52,12 +56,12 @@ func TestPost(t *testing.T) {
 		next[0](w)
 	}))
 	defer server.Close()
-	rt := New(t, methods.Routed(rooms.Kind{
-		Name: "poster", New: func() rooms.Handler { return new(poster) },
+	rt := New(t, rooms.Kind{
+		Name: "poster", New: func() rooms.Handler { return new(poster) }, Routes: posterRoutes,
 		Tasks: map[string]rooms.TaskFunc{
 			"post": rooms.Post(server.URL+"/results?token=secret", http.Header{"authorization": {"Bearer x"}}),
 		},
-	}))
+	})
 	host := strings.TrimPrefix(server.URL, "http://")
 	ann := rt.Join("ann", nil)
 	for _, tc := range []struct {

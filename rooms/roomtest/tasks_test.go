@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // shop has players buy things from a service that may be away.
@@ -21,19 +20,22 @@ type shop struct {
 	}
 }
 
+var shopRoutes = []rooms.Route{rooms.OnJoin((*shop).Join), rooms.OnInput((*shop).Input)}
+
 func (s *shop) State() any { return &s.state }
 
 func (s *shop) Join(rooms.Room, rooms.Member, []byte) error { return nil }
 
-func (s *shop) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (s *shop) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	if string(data) == "close" {
 		_ = rooms.RunTask(r, "buy", []byte("receipt"))
 		r.Close("shut")
-		return
+		return nil
 	}
 	if err := rooms.RunTask(r, "buy", data); err != nil {
 		m.Send([]byte(err.Error()))
 	}
+	return nil
 }
 
 func (s *shop) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
@@ -72,10 +74,10 @@ func TestTasksOutliveCrashes(t *testing.T) {
 	for name, d := range map[string]rooms.Durability{"checkpoint": rooms.Checkpoint(time.Second), "journal": rooms.Journal()} {
 		t.Run(name, func(t *testing.T) {
 			var s service
-			rt := New(t, methods.Routed(rooms.Kind{
-				Name: "shop", New: func() rooms.Handler { return new(shop) }, Durability: d,
+			rt := New(t, rooms.Kind{
+				Name: "shop", New: func() rooms.Handler { return new(shop) }, Routes: shopRoutes, Durability: d,
 				Tasks: map[string]rooms.TaskFunc{"buy": s.buy},
-			}))
+			})
 			ann := rt.Join("ann", nil)
 			ann.Input("hat")
 			rt.Crash() // ahead of the checkpoint with the answer
@@ -111,9 +113,9 @@ func TestTasksOutliveCrashes(t *testing.T) {
 
 func TestTasksAreBounded(t *testing.T) {
 	s := service{away: true}
-	rt := New(t, methods.Routed(rooms.Kind{
-		Name: "shop", New: func() rooms.Handler { return new(shop) }, Tasks: map[string]rooms.TaskFunc{"buy": s.buy},
-	}))
+	rt := New(t, rooms.Kind{
+		Name: "shop", New: func() rooms.Handler { return new(shop) }, Routes: shopRoutes, Tasks: map[string]rooms.TaskFunc{"buy": s.buy},
+	})
 	ann := rt.Join("ann", nil)
 	for range 7 {
 		ann.Input(strings.Repeat("x", 10_000))

@@ -7,7 +7,6 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 func TestUnnamedPerUserTargetIsTheMembersOwnRoom(t *testing.T) {
@@ -36,7 +35,7 @@ func TestUnnamedPerUserTargetIsTheMembersOwnRoom(t *testing.T) {
 
 func TestResultNamesTheMemberThatAdmitRefuses(t *testing.T) {
 	jetty := portKind("jetty", rooms.Journal())
-	jetty = methods.Admitting(jetty, func(_ context.Context, a rooms.Applicant) ([]byte, error) {
+	jetty = withAdmission(jetty, func(_ context.Context, a rooms.Applicant) ([]byte, error) {
 		if a.User == "bob" {
 			return nil, rooms.Refuse("no papers")
 		}

@@ -24,6 +24,13 @@ type port struct {
 	Refused rooms.MemberID // by the last transfer
 }
 
+var portRoutes = []rooms.Route{
+	rooms.OnJoin((*port).Join),
+	rooms.OnInput((*port).Input),
+	rooms.OnRequest((*port).Request),
+	rooms.OnConfigure((*port).Configure),
+}
+
 func (p *port) State() any { return p }
 
 func (p *port) note(format string, args ...any) {
@@ -71,10 +78,11 @@ func (p *port) Leave(_ rooms.Room, m rooms.Member, why rooms.Reason) {
 	delete(p.Cargo, m.User())
 }
 
-func (p *port) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (p *port) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	if err := p.run(r, m, string(data)); err != nil {
 		p.note("error: %v", err)
 	}
+	return nil
 }
 
 func (p *port) Request(r rooms.Room, m rooms.Member, data []byte) ([]byte, error) {
@@ -143,11 +151,18 @@ func (p *port) TransferDone(r rooms.Room, t rooms.TransferResult) {
 
 const portGrace = 10 * time.Second
 
+// withAdmission returns a portKind with an admission in place of its join.
+func withAdmission(k rooms.Kind, admit func(context.Context, rooms.Applicant) ([]byte, error)) rooms.Kind {
+	k.Routes = slices.Clone(k.Routes)
+	k.Routes[0] = rooms.OnAdmit(admit, (*port).JoinAdmitted)
+	return k
+}
+
 func portKind(name string, d rooms.Durability) rooms.Kind {
-	return methods.Routed(rooms.Kind{
+	return rooms.Kind{
 		Name: name, Durability: d, MaxMembers: 3, Grace: portGrace, EmptyAfter: time.Hour, OptionalSettings: true,
-		New: func() rooms.Handler { return &port{Cargo: map[string]string{}} },
-	})
+		New: func() rooms.Handler { return &port{Cargo: map[string]string{}} }, Routes: portRoutes,
+	}
 }
 
 // harbor is a world in which ann and bob are in port/a.
@@ -550,7 +565,7 @@ func TestAdmitChecksTransferredPlayers(t *testing.T) {
 	forDurabilities(t, "admit", func(t *testing.T, d rooms.Durability) {
 		outages, customs := 0, portKind("customs", d)
 		customs.MaxMembers = 12
-		customs = methods.Admitting(customs, func(_ context.Context, a rooms.Applicant) ([]byte, error) {
+		customs = withAdmission(customs, func(_ context.Context, a rooms.Applicant) ([]byte, error) {
 			switch {
 			case outages > 0:
 				outages--

@@ -67,11 +67,13 @@ func (p *account) entered(_ rooms.Room, from string, _ Entered) (any, error) {
 // square reports its players to their profiles. An input leads all members to the profile of the user that it names.
 type square struct{ rooms.Base }
 
+var squareRoutes = []rooms.Route{rooms.OnJoin((*square).Join), rooms.OnInput((*square).Input)}
+
 func (*square) Join(r rooms.Room, m rooms.Member, _ []byte) error {
 	return rooms.Send(r, rooms.UserRoom("profile", m.User()), Entered{})
 }
 
-func (*square) Input(r rooms.Room, _ rooms.Member, user []byte) {
+func (*square) Input(r rooms.Room, _ rooms.Member, user []byte) error {
 	var all []rooms.Member
 	for m := range r.Members {
 		all = append(all, m)
@@ -80,18 +82,19 @@ func (*square) Input(r rooms.Room, _ rooms.Member, user []byte) {
 	if _, err := methods.Lead(r, rooms.To{Kind: "profile", Name: name}, all...); err != nil {
 		panic(err)
 	}
+	return nil
 }
 
 func accountKind() rooms.Kind {
-	return methods.Routed(rooms.Kind{Name: "profile", New: func() rooms.Handler { return &account{} }, PerUser: true, Durability: rooms.Journal(),
+	return rooms.Kind{Name: "profile", New: func() rooms.Handler { return &account{} }, PerUser: true, Durability: rooms.Journal(),
 		Routes: []rooms.Route{
 			rooms.OnRequest((*account).whisper), rooms.OnMessage((*account).hear), rooms.OnReply((*account).whispered),
-			rooms.OnMessage((*account).entered),
-		}})
+			rooms.OnMessage((*account).entered), rooms.OnJoin((*account).Join),
+		}}
 }
 
 func accountWorld(t *testing.T) *roomtest.World {
-	return roomtest.NewWorld(t, accountKind(), methods.Routed(rooms.Kind{Name: "zone", New: func() rooms.Handler { return &square{} }}))
+	return roomtest.NewWorld(t, accountKind(), rooms.Kind{Name: "zone", New: func() rooms.Handler { return &square{} }, Routes: squareRoutes})
 }
 
 func wantError(t *testing.T, what string, err error, want string) {

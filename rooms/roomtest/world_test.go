@@ -34,10 +34,15 @@ type duel struct {
 	Inputs int
 }
 
+var duelRoutes = []rooms.Route{rooms.OnJoin((*duel).Join), rooms.OnInput((*duel).Input), rooms.OnConfigure((*duel).Configure)}
+
 func (d *duel) State() any                             { return d }
 func (d *duel) Shared() rooms.View                     { return d }
 func (d *duel) Configure(_ rooms.Room, s []byte) error { d.Map = string(s); return nil }
-func (d *duel) Input(rooms.Room, rooms.Member, []byte) { d.Inputs++ }
+func (d *duel) Input(rooms.Room, rooms.Member, []byte) error {
+	d.Inputs++
+	return nil
+}
 func (d *duel) Join(_ rooms.Room, _ rooms.Member, data []byte) error {
 	d.Arms = append(d.Arms, string(data))
 	return nil
@@ -45,8 +50,8 @@ func (d *duel) Join(_ rooms.Room, _ rooms.Member, data []byte) error {
 
 func duelWorld(t *testing.T, d rooms.Durability) *roomtest.World {
 	return roomtest.NewWorld(t,
-		methods.Routed(rooms.Kind{Name: "hall", New: func() rooms.Handler { return &hall{} }, Durability: d}),
-		methods.Routed(rooms.Kind{Name: "duel", New: func() rooms.Handler { return &duel{} }, Durability: d, CreatedBy: rooms.Backend}))
+		rooms.Kind{Name: "hall", New: func() rooms.Handler { return &hall{} }, Routes: []rooms.Route{rooms.OnJoin((*hall).Join)}, Durability: d},
+		rooms.Kind{Name: "duel", New: func() rooms.Handler { return &duel{} }, Routes: duelRoutes, Durability: d, CreatedBy: rooms.Backend})
 }
 
 func wantDuel(t *testing.T, w *roomtest.World, ann, bob *roomtest.Player) {
@@ -110,7 +115,7 @@ func TestWorldUnloadsEmptyRooms(t *testing.T) {
 		durability rooms.Durability
 		inputs     int
 	}{{rooms.Journal(), 1}, {rooms.Checkpoint(time.Hour), 1}, {rooms.None(), 0}} {
-		w := roomtest.NewWorld(t, methods.Routed(rooms.Kind{Name: "duel", New: func() rooms.Handler { return &duel{} }, Durability: c.durability, CreatedBy: rooms.Clients}))
+		w := roomtest.NewWorld(t, rooms.Kind{Name: "duel", New: func() rooms.Handler { return &duel{} }, Routes: duelRoutes, Durability: c.durability, CreatedBy: rooms.Clients})
 		ann := w.Join("duel/a", "ann", nil)
 		ann.Input("hit")
 		ann.Leave()

@@ -43,11 +43,11 @@ type cardIndex struct {
 
 func (c *cardIndex) State() any { return &c.state }
 
-func (c *cardIndex) Receive(_ rooms.Room, msg rooms.Message) ([]byte, error) {
-	if c.state.Lookups++; string(msg.Data) == bannedPatron {
+func (c *cardIndex) Receive(_ rooms.Room, from string, data []byte) ([]byte, error) {
+	if c.state.Lookups++; string(data) == bannedPatron {
 		return nil, rooms.Refuse("banned")
 	}
-	return mustJSON(cardOf(string(msg.Data), msg.From)), nil
+	return mustJSON(cardOf(string(data), from)), nil
 }
 
 func cardOf(user, club string) string { return "card of " + user + " for " + club }
@@ -94,7 +94,7 @@ func (c *club) Request(_ rooms.Room, m rooms.Member, _ []byte) ([]byte, error) {
 	return []byte(c.state.Results[m.ID()]), nil
 }
 
-func (c *club) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (c *club) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	to := rooms.To{Kind: "club", Name: "a", Join: func(rooms.Member) any { return data }}
 	if r.Kind() == "club" {
 		to.Kind = "jclub"
@@ -102,11 +102,12 @@ func (c *club) Input(r rooms.Room, m rooms.Member, data []byte) {
 	if _, err := methods.Lead(r, to, m); err != nil {
 		c.w.s.failf(m.User(), "%v", err)
 	}
+	return nil
 }
 
 func (w *admission) kinds(*process) []rooms.Kind {
-	k := methods.Admitting(rooms.Kind{Name: "club", Durability: rooms.Checkpoint(3 * time.Second), Grace: longGrace,
-		EmptyAfter: time.Second, MaxMembers: 1000}, admitPatron)
+	k := rooms.Kind{Name: "club", Durability: rooms.Checkpoint(3 * time.Second), Grace: longGrace, EmptyAfter: time.Second, MaxMembers: 1000}
+	k.Routes = []rooms.Route{rooms.OnAdmit(admitPatron, (*club).JoinAdmitted), rooms.OnInput((*club).Input), rooms.OnRequest((*club).Request)}
 	k.New = func() rooms.Handler {
 		c := &club{w: w}
 		c.state.Results = map[rooms.MemberID]string{}
@@ -115,7 +116,7 @@ func (w *admission) kinds(*process) []rooms.Kind {
 	journaled := k
 	journaled.Name, journaled.Durability = "jclub", rooms.Journal()
 	return []rooms.Kind{k, journaled,
-		{Name: "cards", New: func() rooms.Handler { return &cardIndex{} }, Durability: w.cards, EmptyAfter: 500 * time.Millisecond}}
+		{Name: "cards", New: func() rooms.Handler { return &cardIndex{} }, Routes: []rooms.Route{rooms.OnMessage((*cardIndex).Receive)}, Durability: w.cards, EmptyAfter: 500 * time.Millisecond}}
 }
 
 func (w *admission) run(ctx context.Context, r random) {

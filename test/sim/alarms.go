@@ -18,6 +18,8 @@ type alarmClock struct {
 	state timer
 }
 
+var alarmClockRoutes = []rooms.Route{rooms.OnCommand((*alarmClock).Command)}
+
 func (c *alarmClock) State() any { return &c.state }
 
 func (c *alarmClock) Command(r rooms.Room, data []byte) ([]byte, error) {
@@ -53,7 +55,7 @@ func newAlarms(s *simulation, r random) workload {
 	w := &alarms{s: s}
 	for i, d := range []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()} {
 		w.served = append(w.served, rooms.Kind{
-			Name: []string{"alarm", "journaled-alarm"}[i], New: func() rooms.Handler { return &alarmClock{} },
+			Name: []string{"alarm", "journaled-alarm"}[i], New: func() rooms.Handler { return &alarmClock{} }, Routes: alarmClockRoutes,
 			Durability: d, EmptyAfter: pick(r, []time.Duration{100 * time.Millisecond, 10 * time.Second, time.Hour}),
 		})
 	}

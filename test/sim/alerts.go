@@ -28,7 +28,9 @@ type pager struct {
 
 func newPager(s *simulation, _ random) workload { return &pager{s: s} }
 
-func (*pager) kinds(*process) []rooms.Kind { return []rooms.Kind{{Name: "paged", New: newTurnstile}} }
+func (*pager) kinds(*process) []rooms.Kind {
+	return []rooms.Kind{{Name: "paged", New: newTurnstile, Routes: turnstileRoutes}}
+}
 
 // alertFlags returns the flags that all nodes have if the run has a pager.
 func (s *simulation) alertFlags() []string {

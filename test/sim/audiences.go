@@ -125,7 +125,7 @@ func newAudiences(s *simulation, r random) workload {
 	padding := pick(r, []int{0, 10 << 10})
 	return &audiences{s, rooms.Kind{
 		Name: "salon", New: func() rooms.Handler { return &salon{counts: map[string]int{}, syncPadding: padding} },
-		Routes: []rooms.Route{rooms.OnInput((*salon).remark)}, Grace: longGrace, ResumeMessages: pick(r, []int{4, 1024}),
+		Routes: []rooms.Route{rooms.OnInput((*salon).remark), rooms.OnRequest((*salon).Request)}, Grace: longGrace, ResumeMessages: pick(r, []int{4, 1024}),
 		Durability: pick(r, []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()}),
 	}}
 }

@@ -19,8 +19,8 @@ func newBans(s *simulation, _ random) workload { return bans{s} }
 
 func (bans) kinds(*process) []rooms.Kind {
 	return []rooms.Kind{
-		{Name: "lounge", New: func() rooms.Handler { return &register{} }, Grace: longGrace, MaxMembers: 1000},
-		{Name: "lodge", New: func() rooms.Handler { return &lodge{} }, Grace: longGrace, MaxMembers: 1000, Durability: rooms.Journal()},
+		{Name: "lounge", New: func() rooms.Handler { return &register{} }, Routes: registerRoutes, Grace: longGrace, MaxMembers: 1000},
+		{Name: "lodge", New: func() rooms.Handler { return &lodge{} }, Routes: lodgeRoutes, Grace: longGrace, MaxMembers: 1000, Durability: rooms.Journal()},
 	}
 }
 

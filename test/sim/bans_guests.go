@@ -14,9 +14,11 @@ import (
 // lodge responds to each request with what it knows of the sender.
 type lodge struct{ Requests int }
 
+var lodgeRoutes = []rooms.Route{rooms.OnJoin((*lodge).Join), rooms.OnInput((*lodge).Input), rooms.OnRequest((*lodge).Request)}
+
 func (l *lodge) State() any                                 { return l }
 func (*lodge) Join(rooms.Room, rooms.Member, []byte) error  { return nil }
-func (*lodge) Input(rooms.Room, rooms.Member, []byte)       {}
+func (*lodge) Input(rooms.Room, rooms.Member, []byte) error { return nil }
 func (*lodge) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
 
 func (l *lodge) Request(_ rooms.Room, m rooms.Member, _ []byte) ([]byte, error) {

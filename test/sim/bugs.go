@@ -24,6 +24,12 @@ type errand struct {
 	counts map[string]int
 }
 
+var errandRoutes = []rooms.Route{
+	rooms.OnMessage((*errand).Receive),
+	rooms.OnReply((*errand).Reply),
+	rooms.OnCommand((*errand).Command),
+}
+
 func (e *errand) State() any { return &e.counts }
 
 func (e *errand) Command(r rooms.Room, data []byte) ([]byte, error) {
@@ -38,9 +44,9 @@ func (e *errand) count(r rooms.Room, method string) {
 	e.counts[method]++
 }
 
-func (e *errand) Receive(rooms.Room, rooms.Message) ([]byte, error)             { return nil, nil }
+func (e *errand) Receive(rooms.Room, string, []byte) ([]byte, error)            { return nil, nil }
 func (e *errand) Timer(r rooms.Room, _ string)                                  { e.count(r, "Timer") }
-func (e *errand) Reply(r rooms.Room, _ rooms.Message, _ []byte, _ error)        { e.count(r, "Reply") }
+func (e *errand) Reply(r rooms.Room, _ string, _ []byte, _ []byte, _ error)     { e.count(r, "Reply") }
 func (e *errand) Done(r rooms.Room, _ rooms.Task, _ []byte, _ *rooms.TaskError) { e.count(r, "Done") }
 
 // bug makes one method of one room fail.
@@ -69,7 +75,7 @@ func newBugs(s *simulation, r random) workload {
 func (w *bugs) kinds(*process) (kinds []rooms.Kind) {
 	for name, d := range map[string]rooms.Durability{"errand": rooms.Checkpoint(time.Second), "journaled-errand": rooms.Journal()} {
 		kinds = append(kinds, rooms.Kind{
-			Name: name, New: func() rooms.Handler { return &errand{w: w, counts: map[string]int{}} }, Durability: d, EmptyAfter: w.emptyAfter,
+			Name: name, New: func() rooms.Handler { return &errand{w: w, counts: map[string]int{}} }, Routes: errandRoutes, Durability: d, EmptyAfter: w.emptyAfter,
 			Tasks: map[string]rooms.TaskFunc{"fetch": func(context.Context, rooms.Task) ([]byte, error) { return nil, nil }},
 		})
 	}

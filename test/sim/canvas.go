@@ -51,6 +51,8 @@ type easel struct {
 	painting painting
 }
 
+var easelRoutes = []rooms.Route{rooms.OnCommand((*easel).Command)}
+
 func (e *easel) State() any { return &e.painting }
 
 func (e *easel) Command(_ rooms.Room, data []byte) ([]byte, error) {
@@ -71,7 +73,7 @@ func newCanvas(s *simulation, r random) workload {
 	w := &canvas{s: s}
 	for i, d := range []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()} {
 		w.served = append(w.served, rooms.Kind{
-			Name: []string{"easel", "j-easel"}[i], New: func() rooms.Handler { return new(easel) },
+			Name: []string{"easel", "j-easel"}[i], New: func() rooms.Handler { return new(easel) }, Routes: easelRoutes,
 			Durability: d, EmptyAfter: pick(r, []time.Duration{1500 * time.Millisecond, time.Hour}),
 		})
 	}

@@ -21,6 +21,8 @@ type plodder struct {
 	ticks     int
 }
 
+var plodderRoutes = []rooms.Route{rooms.OnInput((*plodder).Input)}
+
 func (p *plodder) State() any { return &p.ticks }
 
 func (p *plodder) Tick(r rooms.Room, _ time.Duration) {
@@ -34,7 +36,7 @@ func (p *plodder) Tick(r rooms.Room, _ time.Duration) {
 	}
 }
 
-func (*plodder) Input(rooms.Room, rooms.Member, []byte) { panic("poison") }
+func (*plodder) Input(rooms.Room, rooms.Member, []byte) error { panic("poison") }
 
 type plodders struct {
 	workload
@@ -45,8 +47,8 @@ type plodders struct {
 func (w *plodders) kinds(*process) []rooms.Kind {
 	handler := func() rooms.Handler { return &plodder{tickTakes: &w.tickTakes, tickHangs: &w.tickHangs} }
 	return []rooms.Kind{
-		{Name: "journaled", New: handler, TickRate: 5, Durability: rooms.Journal()},
-		{Name: "saved", New: handler, TickRate: 5, Durability: rooms.Checkpoint(time.Second)},
+		{Name: "journaled", New: handler, Routes: plodderRoutes, TickRate: 5, Durability: rooms.Journal()},
+		{Name: "saved", New: handler, Routes: plodderRoutes, TickRate: 5, Durability: rooms.Checkpoint(time.Second)},
 	}
 }
 

@@ -108,7 +108,7 @@ func (s *simulation) verifyCreateRace() {
 }
 
 // racedKind is the kind of the rooms that verifyCreateRace creates.
-var racedKind = rooms.Kind{Name: "raced", New: func() rooms.Handler { return &register{} }}
+var racedKind = rooms.Kind{Name: "raced", New: func() rooms.Handler { return &register{} }, Routes: registerRoutes}
 
 // get decodes what a node's admin API answers.
 func (s *simulation) get(n *node, path string, v any) error {

@@ -23,8 +23,15 @@ func newCreation(s *simulation, _ random) workload { return creation{s} }
 // gate is a room that refuses strangers, and tells the backend whether it was given settings.
 type gate struct{ Configured bool }
 
+var gateRoutes = []rooms.Route{
+	rooms.OnJoin((*gate).Join),
+	rooms.OnInput((*gate).Input),
+	rooms.OnCommand((*gate).Command),
+	rooms.OnConfigure((*gate).Configure),
+}
+
 func (g *gate) State() any                                 { return g }
-func (*gate) Input(rooms.Room, rooms.Member, []byte)       {}
+func (*gate) Input(rooms.Room, rooms.Member, []byte) error { return nil }
 func (*gate) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
 
 func (g *gate) Command(rooms.Room, []byte) ([]byte, error) { return mustJSON(g.Configured), nil }
@@ -44,9 +51,9 @@ func (*gate) Join(_ rooms.Room, m rooms.Member, _ []byte) error {
 func (creation) kinds(*process) []rooms.Kind {
 	newGate := func() rooms.Handler { return &gate{} }
 	return []rooms.Kind{
-		{Name: "gate", New: newGate, CreatedBy: rooms.Clients, Grace: longGrace},
-		{Name: "jgate", New: newGate, CreatedBy: rooms.Clients, Grace: longGrace, Durability: rooms.Journal()},
-		{Name: "keep", New: newGate, CreatedBy: rooms.Backend, EmptyAfter: time.Second},
+		{Name: "gate", New: newGate, Routes: gateRoutes, CreatedBy: rooms.Clients, Grace: longGrace},
+		{Name: "jgate", New: newGate, Routes: gateRoutes, CreatedBy: rooms.Clients, Grace: longGrace, Durability: rooms.Journal()},
+		{Name: "keep", New: newGate, Routes: gateRoutes, CreatedBy: rooms.Backend, EmptyAfter: time.Second},
 	}
 }
 

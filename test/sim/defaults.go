@@ -21,6 +21,12 @@ type lottery struct {
 	state struct{ Prizes []string }
 }
 
+var lotteryRoutes = []rooms.Route{
+	rooms.OnInput((*lottery).Input),
+	rooms.OnRequest((*lottery).Request),
+	rooms.OnCommand((*lottery).Command),
+}
+
 func (l *lottery) State() any { return &l.state }
 
 func (l *lottery) Request(r rooms.Room, _ rooms.Member, _ []byte) ([]byte, error) {
@@ -34,15 +40,22 @@ func (l *lottery) Request(r rooms.Room, _ rooms.Member, _ []byte) ([]byte, error
 }
 
 // Input relays a cursor, and with it the latest prize.
-func (l *lottery) Input(r rooms.Room, _ rooms.Member, _ []byte) {
+func (l *lottery) Input(r rooms.Room, _ rooms.Member, _ []byte) error {
 	if n := len(l.state.Prizes); n > 0 {
 		r.All().Ephemeral([]byte(l.state.Prizes[n-1]))
 	}
+	return nil
 }
 
 func (l *lottery) Command(rooms.Room, []byte) ([]byte, error) { return json.Marshal(l.state.Prizes) }
 
 type tickingLottery struct{ *lottery }
+
+var tickingLotteryRoutes = []rooms.Route{
+	rooms.OnInput(tickingLottery.Input),
+	rooms.OnRequest(tickingLottery.Request),
+	rooms.OnCommand(tickingLottery.Command),
+}
 
 func (tickingLottery) Tick(rooms.Room, time.Duration) {}
 
@@ -55,8 +68,8 @@ func newDefaults(s *simulation, _ random) workload { return defaults{s} }
 
 func (defaults) kinds(*process) []rooms.Kind {
 	return []rooms.Kind{
-		{Name: "lotto", Grace: longGrace, New: func() rooms.Handler { return new(lottery) }},
-		{Name: tickingLotteryKind, Grace: longGrace, TickRate: 5, New: func() rooms.Handler { return tickingLottery{new(lottery)} }},
+		{Name: "lotto", Grace: longGrace, New: func() rooms.Handler { return new(lottery) }, Routes: lotteryRoutes},
+		{Name: tickingLotteryKind, Grace: longGrace, TickRate: 5, New: func() rooms.Handler { return tickingLottery{new(lottery)} }, Routes: tickingLotteryRoutes},
 	}
 }
 

@@ -107,14 +107,14 @@ func newDeploys(s *simulation, _ random) workload {
 func (w *deploys) kinds(p *process) []rooms.Kind {
 	return []rooms.Kind{{
 		Name: "payer", New: func() rooms.Handler { return &payer{build: p.build, replies: map[string]int{}} },
-		Durability: rooms.Journal(), EmptyAfter: time.Hour, Routes: []rooms.Route{rooms.OnReply((*payer).replied)},
+		Durability: rooms.Journal(), EmptyAfter: time.Hour, Routes: []rooms.Route{rooms.OnReply((*payer).replied), rooms.OnCommand((*payer).Command)},
 		Tasks: map[string]rooms.TaskFunc{"report": func(_ context.Context, t rooms.Task) ([]byte, error) {
 			w.reported(t)
 			return nil, nil
 		}},
 	}, {
 		Name: "payee", New: func() rooms.Handler { return &payee{build: p.build, received: map[string]int{}} },
-		Durability: rooms.Journal(), EmptyAfter: time.Hour, Routes: []rooms.Route{rooms.OnMessage((*payee).receive)},
+		Durability: rooms.Journal(), EmptyAfter: time.Hour, Routes: []rooms.Route{rooms.OnMessage((*payee).receive), rooms.OnCommand((*payee).Command)},
 	}}
 }
 

@@ -50,7 +50,8 @@ func (*changedFormats) needsNewest()   {}
 
 func (w *changedFormats) kinds(p *process) []rooms.Kind {
 	format := w.formats[p.build](w)
-	k := rooms.Kind{Name: "wharf", Routes: format.routes, EmptyAfter: w.emptyAfter, Grace: longGrace, New: func() rooms.Handler {
+	routes := append([]rooms.Route{rooms.OnInput((*wharf).Input), rooms.OnCommand((*wharf).Command)}, format.routes...)
+	k := rooms.Kind{Name: "wharf", Routes: routes, EmptyAfter: w.emptyAfter, Grace: longGrace, New: func() rooms.Handler {
 		return &wharf{w: w, process: p, format: format, books: wharfBooks{Open: map[string]int{}, Last: map[string]int{}}}
 	}}
 	journaled := k

@@ -52,13 +52,13 @@ func (h *wharf) Command(r rooms.Room, data []byte) ([]byte, error) {
 	return nil, rooms.Send(r, s.To, h.load(r, s.ID, r.Rand().IntN(len(h.format.loaders))))
 }
 
-func (h *wharf) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (h *wharf) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	var s shipment
 	if err := json.Unmarshal(data, &s); err != nil {
 		panic(err)
 	}
 	if s.To == "" {
-		return
+		return nil
 	}
 	if s.To == roomID(r) {
 		s.To = wharfAfter(s.To)
@@ -69,6 +69,7 @@ func (h *wharf) Input(r rooms.Room, m rooms.Member, data []byte) {
 	if err := rooms.Transfer(r, rooms.To{Kind: kind, Name: name, Join: func(rooms.Member) any { return cargo }}, m); err != nil {
 		panic(err)
 	}
+	return nil
 }
 
 // load takes items for a message or a transfer.

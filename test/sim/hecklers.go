@@ -115,7 +115,7 @@ func (w *hecklers) kinds(p *process) (kinds []rooms.Kind) {
 			Name: auditoriumKinds[i], Durability: d, MaxMembers: 1000, Grace: 10 * time.Minute,
 			TickRate: auditoriumTickRate,
 			New:      func() rooms.Handler { return &auditorium{w: w, process: p} },
-			Routes:   []rooms.Route{rooms.OnInput((*auditorium).input), rooms.OnRequest((*auditorium).request)},
+			Routes:   []rooms.Route{rooms.OnInput((*auditorium).input), rooms.OnRequest((*auditorium).request), rooms.OnCommand((*auditorium).Command), rooms.OnJoin((*auditorium).Join)},
 		})
 	}
 	return kinds

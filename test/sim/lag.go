@@ -39,6 +39,8 @@ type duel struct {
 	}
 }
 
+var duelRoutes = []rooms.Route{rooms.OnInput((*duel).Input), rooms.OnRequest((*duel).Request)}
+
 func (d *duel) State() any         { return &d.state }
 func (d *duel) Shared() rooms.View { return &d.view }
 
@@ -53,10 +55,10 @@ func (d *duel) Tick(r rooms.Room, _ time.Duration) {
 	}
 }
 
-func (d *duel) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (d *duel) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	if string(data) == dawdle {
 		time.Sleep(dawdleFor)
-		return
+		return nil
 	}
 	var claim time.Time
 	if err := json.Unmarshal(data, &claim); err != nil {
@@ -78,10 +80,11 @@ func (d *duel) Input(r rooms.Room, m rooms.Member, data []byte) {
 	before, after, fraction := d.state.Past.At(rooms.ViewTime(m))
 	d.add(r, got, before, after, fraction)
 	d.s.count("view times", 1)
+	return nil
 }
 
 func (d *duel) Request(r rooms.Room, m rooms.Member, data []byte) ([]byte, error) {
-	d.Input(r, m, data)
+	_ = d.Input(r, m, data)
 	return json.Marshal(rooms.RTT(m))
 }
 
@@ -100,7 +103,7 @@ type lag struct {
 
 func newLag(s *simulation, r random) workload {
 	return &lag{s, rooms.Kind{
-		Name: "duel", New: func() rooms.Handler { return &duel{s: s} }, TickRate: 4, Grace: longGrace, MaxRewind: duelRewind,
+		Name: "duel", New: func() rooms.Handler { return &duel{s: s} }, Routes: duelRoutes, TickRate: 4, Grace: longGrace, MaxRewind: duelRewind,
 		Durability: pick(r, []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal(), rooms.Journal()}),
 	}}
 }

@@ -75,7 +75,7 @@ func newLists(s *simulation, _ random) workload {
 }
 
 func (w *lists) kinds(*process) []rooms.Kind {
-	return []rooms.Kind{{Name: "booth", Grace: longGrace, New: func() rooms.Handler { return &booth{instance: w.instances.Add(1)} }}}
+	return []rooms.Kind{{Name: "booth", Grace: longGrace, New: func() rooms.Handler { return &booth{instance: w.instances.Add(1)} }, Routes: []rooms.Route{rooms.OnCommand((*booth).Command)}}}
 }
 
 func (w *lists) run(ctx context.Context, r random) {

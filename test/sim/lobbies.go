@@ -71,7 +71,7 @@ func (g *parlor) Join(r rooms.Room, m rooms.Member, _ []byte) error {
 	return nil
 }
 
-func (g *parlor) Input(r rooms.Room, _ rooms.Member, how []byte) {
+func (g *parlor) Input(r rooms.Room, _ rooms.Member, how []byte) error {
 	s := g.state.Settings
 	to := rooms.To{Kind: r.Kind(), Configure: parlorSettings{Call: s.Call, Seats: s.Seats}, Spectators: true}
 	var all []rooms.Member
@@ -88,6 +88,7 @@ func (g *parlor) Input(r rooms.Room, _ rooms.Member, how []byte) {
 		g.w.s.failf(r.Name(), "rematch: %v", err)
 	}
 	r.Close("rematch")
+	return nil
 }
 
 func (g *parlor) Command(r rooms.Room, _ []byte) ([]byte, error) {
@@ -105,7 +106,7 @@ func newLobbies(s *simulation, r random) workload {
 	w := &lobbies{s: s}
 	w.kind = rooms.Kind{
 		Name: "parlor", New: func() rooms.Handler { return &parlor{w: w} }, CreatedBy: rooms.Backend, MaxMembers: 24,
-		Routes:        []rooms.Route{rooms.OnCreate((*parlor).create), rooms.OnConfigure((*parlor).configure)},
+		Routes:        []rooms.Route{rooms.OnCreate((*parlor).create), rooms.OnConfigure((*parlor).configure), rooms.OnJoin((*parlor).Join), rooms.OnCommand((*parlor).Command), rooms.OnInput((*parlor).Input)},
 		MaxSpectators: 10, SpectatorDelay: pick(r, []time.Duration{0, 2 * time.Second}), Grace: longGrace,
 		Durability: pick(r, []rooms.Durability{rooms.Checkpoint(5 * time.Second), rooms.Journal()}),
 	}

@@ -24,7 +24,6 @@ import (
 	"github.com/limpet-games/limpet/internal/program/roomd"
 	"github.com/limpet-games/limpet/rooms"
 	_ "github.com/limpet-games/limpet/rooms/host" // sets roomd.Embed
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/test/support/simnet"
 )
 
@@ -172,9 +171,6 @@ func (s *simulation) kindsOf(p *process) []rooms.Kind {
 	kinds := []rooms.Kind{racedKind}
 	for _, w := range s.workloads {
 		kinds = append(kinds, w.kinds(p)...)
-	}
-	for i, k := range kinds {
-		kinds[i] = methods.Routed(k)
 	}
 	return kinds
 }

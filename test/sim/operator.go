@@ -37,6 +37,8 @@ type shop struct {
 	state shopState
 }
 
+var shopRoutes = []rooms.Route{rooms.OnMessage((*shop).Receive), rooms.OnReply((*shop).Reply), rooms.OnCommand((*shop).Command)}
+
 type shopState struct {
 	Rung, Done []time.Time
 	Paid       []time.Time // when each payment was confirmed
@@ -85,12 +87,12 @@ func (h *shop) Done(r rooms.Room, _ rooms.Task, _ []byte, _ *rooms.TaskError) {
 	h.state.Done = append(h.state.Done, r.Now())
 }
 
-func (h *shop) Receive(rooms.Room, rooms.Message) ([]byte, error) {
+func (h *shop) Receive(rooms.Room, string, []byte) ([]byte, error) {
 	h.state.Received++
 	return []byte("thanks"), nil
 }
 
-func (h *shop) Reply(r rooms.Room, _ rooms.Message, _ []byte, err error) {
+func (h *shop) Reply(r rooms.Room, _ string, _ []byte, _ []byte, err error) {
 	if err != nil {
 		h.state.Failed++
 	} else {
@@ -102,7 +104,7 @@ func newOperator(s *simulation, r random) workload {
 	w := &operator{s: s, keys: map[string][]string{}}
 	for i, d := range []rooms.Durability{rooms.Checkpoint(2 * time.Second), rooms.Journal()} {
 		w.served = append(w.served, rooms.Kind{
-			Name: []string{"shop", "journaled-shop"}[i], New: func() rooms.Handler { return &shop{w: w} },
+			Name: []string{"shop", "journaled-shop"}[i], New: func() rooms.Handler { return &shop{w: w} }, Routes: shopRoutes,
 			Durability: d, CreatedBy: rooms.Backend, EmptyAfter: pick(r, []time.Duration{100 * time.Millisecond, 3 * time.Second}),
 			Tasks: map[string]rooms.TaskFunc{"report": w.report},
 		})

@@ -24,6 +24,8 @@ type fuse struct {
 	started time.Time `cbor:"-"`
 }
 
+var fuseRoutes = []rooms.Route{rooms.OnJoin((*fuse).Join), rooms.OnInput((*fuse).Input), rooms.OnCommand((*fuse).Command)}
+
 func (f *fuse) State() any { return &f.state }
 
 func (f *fuse) Start(r rooms.Room, _ rooms.Start) {
@@ -48,7 +50,7 @@ func (f *fuse) Timer(r rooms.Room, _ string) {
 }
 
 func (*fuse) Join(rooms.Room, rooms.Member, []byte) error  { return nil }
-func (*fuse) Input(rooms.Room, rooms.Member, []byte)       {}
+func (*fuse) Input(rooms.Room, rooms.Member, []byte) error { return nil }
 func (*fuse) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
 
 // panics makes timers of journaled rooms panic. Once a room has restarted, no host may make that call again before its
@@ -78,7 +80,7 @@ func newPanics(s *simulation, r random) workload {
 
 func (w *panics) kinds(p *process) []rooms.Kind {
 	return []rooms.Kind{{
-		Name: "fuse", New: func() rooms.Handler { return &fuse{w: w, process: p} },
+		Name: "fuse", New: func() rooms.Handler { return &fuse{w: w, process: p} }, Routes: fuseRoutes,
 		Durability: rooms.Journal(), EmptyAfter: w.emptyAfter,
 	}}
 }

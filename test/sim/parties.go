@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -39,14 +38,15 @@ func (w *parties) kinds(*process) []rooms.Kind {
 	k.New = func() rooms.Handler {
 		return &camp{w: w, Packs: map[rooms.MemberID]pack{}, Sent: map[rooms.MemberID]departure{}}
 	}
-	k = methods.Admitting(k, admitHiker)
+	routes := []rooms.Route{rooms.OnInput((*camp).Input), rooms.OnRequest((*camp).Request), rooms.OnCommand((*camp).Command), rooms.OnConfigure((*camp).Configure)}
+	k.Routes = append(slices.Clone(routes), rooms.OnAdmit(admitHiker, (*camp).JoinAdmitted))
 	journaled := k
 	k.Durability = rooms.Checkpoint(time.Second)
 	journaled.Name = "journaled-camp"
 	either := []rooms.Kind{k, journaled}
 	tent, field, city := either[w.s.Seed%2], either[w.s.Seed/2%2], either[w.s.Seed/4%2]
 	tent.Name, field.Name, city.Name = tentKind, "field", townKind
-	city.Routes = nil // it admits everybody
+	city.Routes = append(routes, rooms.OnJoin((*camp).Join)) // it admits everybody
 	field.MaxMembers, city.MaxMembers, city.CreatedBy = 2*partySize, 100, rooms.Clients
 	return []rooms.Kind{k, journaled, tent, field, city}
 }

@@ -102,7 +102,7 @@ func (c *camp) JoinAdmitted(r rooms.Room, m rooms.Member, data, admitted []byte)
 	return nil
 }
 
-func (c *camp) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (c *camp) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	var o outing
 	p := c.Packs[m.ID()]
 	switch err := json.Unmarshal(data, &o); {
@@ -114,6 +114,7 @@ func (c *camp) Input(r rooms.Room, m rooms.Member, data []byte) {
 	default:
 		c.transfer(r, p.Party, o, 1)
 	}
+	return nil
 }
 
 // transfer transfers a party. count is 1 if its leader has asked for it, and otherwise 0.

@@ -58,12 +58,13 @@ func (w *presence) noteDurable(user string, n int) {
 func (w *presence) kinds(p *process) (all []rooms.Kind) {
 	for i, name := range sentryKinds {
 		newSentry := func() *sentry { return &sentry{w: w, process: p, room: name + "/s1", applied: map[string]int{}} }
-		k := rooms.Kind{Name: name, Grace: longGrace, Durability: rooms.Checkpoint(time.Second), New: func() rooms.Handler { return newSentry() }}
+		k := rooms.Kind{Name: name, Grace: longGrace, Durability: rooms.Checkpoint(time.Second), New: func() rooms.Handler { return newSentry() }, Routes: []rooms.Route{rooms.OnInput((*sentry).Input)}}
 		if i%2 == 1 {
 			k.Durability = rooms.Journal()
 		}
 		if i >= 2 {
 			k.TickRate, k.New = 5, func() rooms.Handler { return tickingSentry{newSentry()} }
+			k.Routes = []rooms.Route{rooms.OnInput(tickingSentry.Input)}
 		}
 		all = append(all, k)
 	}
@@ -87,13 +88,13 @@ type tickingSentry struct{ *sentry }
 
 func (s tickingSentry) Tick(r rooms.Room, _ time.Duration) { s.judge(r, "Tick") }
 
-func (s tickingSentry) Input(r rooms.Room, m rooms.Member, data []byte) {
-	s.sentry.Input(r, m, data)
+func (s tickingSentry) Input(r rooms.Room, m rooms.Member, data []byte) error {
+	_ = s.sentry.Input(r, m, data)
 	w := s.w
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if _, excused := w.unsettled[m.User()]; excused || s.ticked.IsZero() {
-		return
+		return nil
 	}
 	n := s.applied[m.User()]
 	switch sent := w.sent[m.User()][n-1]; {
@@ -105,6 +106,7 @@ func (s tickingSentry) Input(r rooms.Room, m rooms.Member, data []byte) {
 	default:
 		w.s.count("inputs that kept their time", 1)
 	}
+	return nil
 }
 
 func (s *sentry) State() any { return &s.applied }
@@ -117,8 +119,9 @@ func (s *sentry) Start(r rooms.Room, why rooms.Start) {
 	}
 }
 
-func (s *sentry) Input(_ rooms.Room, m rooms.Member, data []byte) {
+func (s *sentry) Input(_ rooms.Room, m rooms.Member, data []byte) error {
 	s.applied[m.User()], _ = strconv.Atoi(string(data)) // play has written it
+	return nil
 }
 
 func (s *sentry) Timer(r rooms.Room, name string) {

@@ -29,6 +29,8 @@ type bout struct {
 	}
 }
 
+var boutRoutes = []rooms.Route{rooms.OnJoin((*bout).Join), rooms.OnCommand((*bout).Command), rooms.OnConfigure((*bout).Configure)}
+
 func (b *bout) State() any                        { return &b.state }
 func (b *bout) Start(r rooms.Room, _ rooms.Start) { b.started(r.Kind() + "/" + r.Name()) }
 
@@ -114,7 +116,7 @@ func (w *queueing) kinds(p *process) []rooms.Kind {
 		w.bouts[room] = true
 	}
 	return []rooms.Kind{queue, {
-		Name: "bout", New: func() rooms.Handler { return &bout{started: started} }, CreatedBy: rooms.Backend, Grace: longGrace,
+		Name: "bout", New: func() rooms.Handler { return &bout{started: started} }, Routes: boutRoutes, CreatedBy: rooms.Backend, Grace: longGrace,
 		EmptyAfter: time.Second, Durability: []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()}[w.s.Seed%2],
 	}}
 }

@@ -26,6 +26,13 @@ type register struct {
 	view struct{ Length int } `cbor:"-"`
 }
 
+var registerRoutes = []rooms.Route{
+	rooms.OnJoin((*register).Join),
+	rooms.OnInput((*register).Input),
+	rooms.OnRequest((*register).Request),
+	rooms.OnCommand((*register).Command),
+}
+
 func (g *register) State() any { return &g.log }
 
 func (g *register) Start(r rooms.Room, why rooms.Start) {
@@ -56,7 +63,7 @@ func (g *register) Command(_ rooms.Room, data []byte) ([]byte, error) {
 }
 
 func (*register) Join(rooms.Room, rooms.Member, []byte) error  { return nil }
-func (*register) Input(rooms.Room, rooms.Member, []byte)       {}
+func (*register) Input(rooms.Room, rooms.Member, []byte) error { return nil }
 func (*register) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
 
 // registers checks that players' requests, backend commands and backend reads on journaled rooms are linearizable. One
@@ -72,7 +79,7 @@ func newRegisters(s *simulation, r random) workload {
 
 func (w *registers) kinds(*process) []rooms.Kind {
 	return []rooms.Kind{{
-		Name: "register", New: func() rooms.Handler { return &register{} },
+		Name: "register", New: func() rooms.Handler { return &register{} }, Routes: registerRoutes,
 		Durability: rooms.Journal(), Grace: longGrace, EmptyAfter: w.emptyAfter,
 	}}
 }

@@ -81,9 +81,15 @@ func (w *vaults) kinds(p *process) []rooms.Kind {
 	}
 	kind := func(name string, onStart func()) rooms.Kind {
 		return rooms.Kind{Name: name, New: func() rooms.Handler { return newVault(p.release, onStart) }, CreatedBy: rooms.Backend,
-			Durability: rooms.Journal(), EmptyAfter: time.Second}
+			Routes: []rooms.Route{rooms.OnCommand(anyVault.Command)}, Durability: rooms.Journal(), EmptyAfter: time.Second}
 	}
 	return []rooms.Kind{kind("vault", slowly), kind("till", func() {})}
+}
+
+// anyVault is a vault of any release.
+type anyVault interface {
+	rooms.Handler
+	Command(rooms.Room, []byte) ([]byte, error)
 }
 
 func newVault(r release, onStart func()) rooms.Handler {

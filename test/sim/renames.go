@@ -13,6 +13,15 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 )
 
+// anyPurse is a purse of any build.
+type anyPurse interface {
+	rooms.Handler
+	Receive(rooms.Room, string, []byte) ([]byte, error)
+	Command(rooms.Room, []byte) ([]byte, error)
+}
+
+var purseRoutes = []rooms.Route{rooms.OnMessage(anyPurse.Receive), rooms.OnCommand(anyPurse.Command)}
+
 // purse earns one coin for each message, and for each command but "{}" and "pay". It responds with its coins.
 type purse[S any] struct {
 	rooms.Base
@@ -35,7 +44,7 @@ func (p *purse[S]) Command(r rooms.Room, data []byte) ([]byte, error) {
 	return fmt.Append(nil, *p.coins(&p.state)), nil
 }
 
-func (p *purse[S]) Receive(rooms.Room, rooms.Message) ([]byte, error) {
+func (p *purse[S]) Receive(rooms.Room, string, []byte) ([]byte, error) {
 	*p.coins(&p.state)++
 	return nil, nil
 }
@@ -63,8 +72,8 @@ func (renames) kinds(p *process) []rooms.Kind {
 		func() rooms.Handler { return &purse[nested]{coins: func(s *nested) *int { return &s.Purse.Gold }} },
 	}
 	return []rooms.Kind{
-		{Name: "renamed", New: build[p.build], Durability: rooms.Journal(), EmptyAfter: time.Second},
-		{Name: "unchanged", New: build[0], Durability: rooms.Journal(), EmptyAfter: time.Second},
+		{Name: "renamed", New: build[p.build], Routes: purseRoutes, Durability: rooms.Journal(), EmptyAfter: time.Second},
+		{Name: "unchanged", New: build[0], Routes: purseRoutes, Durability: rooms.Journal(), EmptyAfter: time.Second},
 	}
 }
 

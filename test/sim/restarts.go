@@ -19,19 +19,22 @@ type turnstile struct {
 	inputs int
 }
 
+var turnstileRoutes = []rooms.Route{rooms.OnInput((*turnstile).Input)}
+
 func (t *turnstile) State() any { return &t.inputs }
 
-func (t *turnstile) Input(r rooms.Room, _ rooms.Member, _ []byte) {
+func (t *turnstile) Input(r rooms.Room, _ rooms.Member, _ []byte) error {
 	t.inputs++
 	r.All().Send(fmt.Append(nil, t.inputs))
+	return nil
 }
 
 func newTurnstile() rooms.Handler { return &turnstile{} }
 
 var turnstileKinds = []rooms.Kind{
-	{Name: "turnstile", New: newTurnstile, Grace: longGrace, Durability: rooms.Checkpoint(5 * time.Second)},
-	{Name: "journaled-turnstile", New: newTurnstile, Grace: longGrace, Durability: rooms.Journal()},
-	{Name: "volatile-turnstile", New: newTurnstile, Grace: longGrace, Durability: rooms.None()},
+	{Name: "turnstile", New: newTurnstile, Routes: turnstileRoutes, Grace: longGrace, Durability: rooms.Checkpoint(5 * time.Second)},
+	{Name: "journaled-turnstile", New: newTurnstile, Routes: turnstileRoutes, Grace: longGrace, Durability: rooms.Journal()},
+	{Name: "volatile-turnstile", New: newTurnstile, Routes: turnstileRoutes, Grace: longGrace, Durability: rooms.None()},
 }
 
 // deployPause is the longest that deploys may delay an answer. A host can restart three times in a row.

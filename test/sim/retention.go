@@ -21,7 +21,7 @@ func newRetention(s *simulation, _ random) workload { return retention{s} }
 
 func (retention) kinds(*process) []rooms.Kind {
 	return []rooms.Kind{{
-		Name: "kept", New: func() rooms.Handler { return &register{} }, EmptyAfter: 300 * time.Millisecond, KeepFor: keepFor,
+		Name: "kept", New: func() rooms.Handler { return &register{} }, Routes: registerRoutes, EmptyAfter: 300 * time.Millisecond, KeepFor: keepFor,
 	}}
 }
 

@@ -59,7 +59,7 @@ func newRollouts(s *simulation, r random) workload {
 func (*rollouts) kinds(p *process) []rooms.Kind {
 	return []rooms.Kind{{
 		Name: "postbox", New: func() rooms.Handler { return &postbox{release: p.release} }, CreatedBy: rooms.Backend,
-		Durability: rooms.Journal(), EmptyAfter: time.Hour, Routes: []rooms.Route{rooms.OnMessage((*postbox).receive)},
+		Durability: rooms.Journal(), EmptyAfter: time.Hour, Routes: []rooms.Route{rooms.OnMessage((*postbox).receive), rooms.OnCommand((*postbox).Command)},
 	}}
 }
 

@@ -57,7 +57,10 @@ func (w *changedRules) kinds(p *process) []rooms.Kind {
 	k := rooms.Kind{
 		Name: "market", New: func() rooms.Handler { return newMarket() },
 		Durability: rooms.Journal(), EmptyAfter: w.emptyAfter, Grace: longGrace,
-		Routes: []rooms.Route{rooms.OnMessage(anyMarket.receive), rooms.OnReply(anyMarket.settle)},
+		Routes: []rooms.Route{
+			rooms.OnMessage(anyMarket.receive), rooms.OnReply(anyMarket.settle),
+			rooms.OnCommand(anyMarket.Command), rooms.OnRequest(anyMarket.Request), rooms.OnJoin(anyMarket.Join),
+		},
 		Tasks: map[string]rooms.TaskFunc{"invoice": func(_ context.Context, t rooms.Task) ([]byte, error) {
 			w.confirmJSON(t.Payload, "a task")
 			return nil, nil

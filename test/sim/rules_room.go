@@ -297,6 +297,9 @@ func (s tickingMarket) Tick(r rooms.Room, _ time.Duration) {
 // anyMarket is a market or a tickingMarket.
 type anyMarket interface {
 	rooms.Handler
+	Join(rooms.Room, rooms.Member, []byte) error
+	Request(rooms.Room, rooms.Member, []byte) ([]byte, error)
+	Command(rooms.Room, []byte) ([]byte, error)
 	receive(rooms.Room, string, marketPayment) (decision, error)
 	settle(rooms.Room, string, marketPayment, decision, error)
 }

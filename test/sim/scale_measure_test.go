@@ -52,6 +52,13 @@ type scaleRun struct {
 // scaleDuel is a public register that keeps the labels of its creation.
 type scaleDuel struct{ register }
 
+var scaleDuelRoutes = []rooms.Route{
+	rooms.OnJoin((*scaleDuel).Join),
+	rooms.OnInput((*scaleDuel).Input),
+	rooms.OnRequest((*scaleDuel).Request),
+	rooms.OnCommand((*scaleDuel).Command),
+}
+
 func (*scaleDuel) Start(r rooms.Room, _ rooms.Start) { r.SetPrivate(false) }
 
 type scalePlayer struct {
@@ -109,7 +116,7 @@ func (r *scaleRun) startCluster() {
 			b.received.Add(1)
 		}
 	}
-	r.serve(rooms.Kind{Name: "duel", New: func() rooms.Handler { return &scaleDuel{} }, MaxMembers: 2, Durability: rooms.Journal()})
+	r.serve(rooms.Kind{Name: "duel", New: func() rooms.Handler { return &scaleDuel{} }, Routes: scaleDuelRoutes, MaxMembers: 2, Durability: rooms.Journal()})
 }
 
 // each calls f concurrently for the first n players, at even intervals within a period, and waits for all.

@@ -23,9 +23,15 @@ type library struct {
 	}
 }
 
+var libraryRoutes = []rooms.Route{
+	rooms.OnMessage((*library).Receive),
+	rooms.OnReply((*library).Reply),
+	rooms.OnCommand((*library).Command),
+}
+
 func libraryKind(broken *atomic.Bool) rooms.Kind {
 	return rooms.Kind{
-		Name: "library", New: func() rooms.Handler { return &library{broken: broken} },
+		Name: "library", New: func() rooms.Handler { return &library{broken: broken} }, Routes: libraryRoutes,
 		Tasks: map[string]rooms.TaskFunc{"post": func(context.Context, rooms.Task) ([]byte, error) { return nil, nil }},
 	}
 }
@@ -57,8 +63,8 @@ func (l *library) Command(r rooms.Room, data []byte) (_ []byte, err error) {
 	return mustJSON(l.state.Outcomes), err
 }
 
-func (l *library) Receive(r rooms.Room, m rooms.Message) ([]byte, error) {
-	n, _ := strconv.Atoi(string(m.Data)) // noise asks for nothing
+func (l *library) Receive(r rooms.Room, _ string, data []byte) ([]byte, error) {
+	n, _ := strconv.Atoi(string(data)) // noise asks for nothing
 	return randomBytes(r, n), nil
 }
 
@@ -68,7 +74,7 @@ func (l *library) Start(r rooms.Room, s rooms.Start) {
 	}
 }
 
-func (l *library) Reply(r rooms.Room, _ rooms.Message, _ []byte, _ error) {
+func (l *library) Reply(r rooms.Room, _ string, _ []byte, _ []byte, _ error) {
 	l.fail(r)
 	l.state.Outcomes++
 }

@@ -14,6 +14,8 @@ type plaza struct {
 	messages           int
 }
 
+var plazaRoutes = []rooms.Route{rooms.OnInput((*plaza).Input), rooms.OnMessage((*plaza).Receive)}
+
 func otherPlaza(r rooms.Room) string {
 	if r.Name() == "east" {
 		return "west"
@@ -29,7 +31,7 @@ func (p *plaza) Tick(r rooms.Room, _ time.Duration) {
 	}
 }
 
-func (p *plaza) Receive(r rooms.Room, _ rooms.Message) ([]byte, error) {
+func (p *plaza) Receive(r rooms.Room, _ string, _ []byte) ([]byte, error) {
 	p.messages++
 	if r.Name() == "east" {
 		notify(p.heard)
@@ -37,10 +39,11 @@ func (p *plaza) Receive(r rooms.Room, _ rooms.Message) ([]byte, error) {
 	return nil, nil
 }
 
-func (p *plaza) Input(r rooms.Room, m rooms.Member, _ []byte) {
+func (p *plaza) Input(r rooms.Room, m rooms.Member, _ []byte) error {
 	if err := rooms.Transfer(r, rooms.To{Kind: "plaza", Name: otherPlaza(r)}, m); err != nil {
 		panic(err)
 	}
+	return nil
 }
 
 func (p *plaza) TransferDone(_ rooms.Room, t rooms.TransferResult) {
@@ -69,7 +72,7 @@ func TestScriptedTransfersDoNotWaitForTheBudget(t *testing.T) {
 		heard, transferred := make(chan struct{}, 1), make(chan struct{}, 1)
 		s.Busy, s.measuresCPU = true, false
 		s.serve(rooms.Kind{Name: "plaza", TickRate: 20, Durability: rooms.Checkpoint(5 * time.Second), EmptyAfter: time.Hour,
-			New: func() rooms.Handler { return &plaza{heard: heard, transferred: transferred} }})
+			New: func() rooms.Handler { return &plaza{heard: heard, transferred: transferred} }, Routes: plazaRoutes})
 		ann := s.joinAs("ann", "plaza/east")
 		s.joinAs("bob", "plaza/east")
 		s.joinAs("cy", "plaza/west")

@@ -14,14 +14,15 @@ import (
 // jammedTurnstile sleeps before it counts an input that is a duration.
 type jammedTurnstile struct{ turnstile }
 
-func (t *jammedTurnstile) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (t *jammedTurnstile) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	if d, err := time.ParseDuration(string(data)); err == nil {
 		time.Sleep(d)
 	}
-	t.turnstile.Input(r, m, data)
+	_ = t.turnstile.Input(r, m, data)
+	return nil
 }
 
-var jammedKind = rooms.Kind{Name: "jammed", Mailbox: 16, New: func() rooms.Handler { return &jammedTurnstile{} }}
+var jammedKind = rooms.Kind{Name: "jammed", Mailbox: 16, New: func() rooms.Handler { return &jammedTurnstile{} }, Routes: []rooms.Route{rooms.OnInput((*jammedTurnstile).Input)}}
 
 // A room whose code hangs starts again without that input, on another host if there is one. The call's late return changes nothing.
 func TestScriptedHangingInputIsSkipped(t *testing.T) {
@@ -67,7 +68,7 @@ func TestScriptedFullMailboxLosesNoInput(t *testing.T) {
 // Quick match keeps seats for a player's friends, also during an outage, and gives them to others once they expire.
 func TestScriptedSeatsForFriends(t *testing.T) {
 	runScript(t, 2, func(s *script) {
-		s.serve(rooms.Kind{Name: "table", MaxMembers: 3, New: newTurnstile, Durability: rooms.Checkpoint(time.Second)})
+		s.serve(rooms.Kind{Name: "table", MaxMembers: 3, New: newTurnstile, Routes: turnstileRoutes, Durability: rooms.Checkpoint(time.Second)})
 		ctx, cancel := context.WithTimeout(context.Background(), retryFor)
 		defer cancel()
 		clients := map[string]*client.Client{}

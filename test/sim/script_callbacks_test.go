@@ -257,15 +257,14 @@ func TestScriptedDeferredRequestsAtTheirLimit(t *testing.T) {
 // A lookup that its target cannot answer rejects the join with the reason, and leaves the target running.
 func TestScriptedLookupsThatFail(t *testing.T) {
 	runDurableScript(t, func(s *script, d rooms.Durability) {
-		guarded := puppetKind("guarded", d, nil)
-		guarded = methods.Admitting(guarded, func(ctx context.Context, a rooms.Applicant) ([]byte, error) {
+		guarded := admittingPuppetKind("guarded", d, func(ctx context.Context, a rooms.Applicant) ([]byte, error) {
 			to, msg, _ := strings.Cut(string(a.Data), " ")
 			if err := a.Lookup(ctx, to, []byte(msg), nil); err != nil {
 				return nil, rooms.Refuse(err.Error())
 			}
 			return nil, nil
 		})
-		s.serve(guarded, rooms.Kind{Name: "deaf", New: func() rooms.Handler { return &clock{} }}, puppetKind("pad", d, cues{
+		s.serve(guarded, rooms.Kind{Name: "deaf", New: func() rooms.Handler { return &clock{} }, Routes: clockRoutes}, puppetKind("pad", d, cues{
 			"defer": func(c cue) { rooms.Defer(c.Room) },
 			"panic": func(c cue) { c.notef("half done"); panic("on purpose") },
 			"read":  func(cue) {},
@@ -288,8 +287,7 @@ func TestScriptedLookupsThatFail(t *testing.T) {
 
 func TestScriptedLookupSeesNothingThatACrashUndoes(t *testing.T) {
 	runScript(t, 2, func(s *script) {
-		guarded := puppetKind("guarded", rooms.None(), nil)
-		guarded = methods.Admitting(guarded, func(ctx context.Context, a rooms.Applicant) ([]byte, error) {
+		guarded := admittingPuppetKind("guarded", rooms.None(), func(ctx context.Context, a rooms.Applicant) ([]byte, error) {
 			if a.User == "ann" {
 				return nil, nil
 			}

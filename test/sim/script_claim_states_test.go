@@ -23,15 +23,18 @@ type scroll struct {
 	}
 }
 
+var scrollRoutes = []rooms.Route{rooms.OnInput((*scroll).Input), rooms.OnRequest((*scroll).Request)}
+
 func (d *scroll) State() any { return &d.state }
 
-func (d *scroll) Input(r rooms.Room, _ rooms.Member, data []byte) {
+func (d *scroll) Input(r rooms.Room, _ rooms.Member, data []byte) error {
 	if string(data) == "close" {
 		r.Close("the scroll is full")
-		return
+		return nil
 	}
 	d.state.Lines = append(d.state.Lines, string(data))
 	r.All().Send(data)
+	return nil
 }
 
 func (d *scroll) Request(rooms.Room, rooms.Member, []byte) ([]byte, error) {
@@ -51,7 +54,7 @@ type claimScript struct {
 
 func newClaimScript(s *script) *claimScript {
 	s.serve(rooms.Kind{Name: "scroll", Durability: rooms.Checkpoint(time.Second), Grace: longGrace,
-		New: func() rooms.Handler { return new(scroll) }})
+		New: func() rooms.Handler { return new(scroll) }, Routes: scrollRoutes})
 	c := &claimScript{script: s, empty: s.replicate()}
 	var err error
 	c.tab, err = s.newPlayer("ann").open(scrollRoom, nil, nil, func(_ *client.Room, e client.Event) {

@@ -20,7 +20,7 @@ func TestScriptedDeployHasACopyOfEachRoomThatItRuns(t *testing.T) {
 		s.nextBuild = nil
 		s.serve(rooms.Kind{Name: "purse", Durability: d, EmptyAfter: time.Minute, New: func() rooms.Handler {
 			return &purse[gold]{coins: func(s *gold) *int { return &s.Gold }}
-		}})
+		}, Routes: purseRoutes})
 		s.current(b).kill()
 		time.Sleep(15 * time.Second)
 		s.fill("purse/stored", "purse/away")

@@ -35,7 +35,7 @@ func TestScriptedAlarmBeyondKeepFor(t *testing.T) { advanceAlarmAndCrash(t, keep
 func advanceAlarmAndCrash(t *testing.T, keepFor time.Duration) {
 	runScript(t, 1, func(s *script) {
 		const room, delay = "alarm/one", 100 * time.Second
-		s.serve(rooms.Kind{Name: "alarm", New: func() rooms.Handler { return &alarmClock{} }, EmptyAfter: time.Second, KeepFor: keepFor})
+		s.serve(rooms.Kind{Name: "alarm", New: func() rooms.Handler { return &alarmClock{} }, Routes: alarmClockRoutes, EmptyAfter: time.Second, KeepFor: keepFor})
 		s.createRoom(room)
 		s.command(room, fmt.Sprint("set ", time.Hour.Milliseconds()))
 		s.command(room, fmt.Sprint("set ", delay.Milliseconds()))
@@ -55,6 +55,8 @@ type relay struct {
 	received int
 }
 
+var relayRoutes = []rooms.Route{rooms.OnMessage((*relay).Receive), rooms.OnCommand((*relay).Command)}
+
 func (y *relay) State() any { return &y.received }
 
 func (y *relay) Command(r rooms.Room, to []byte) (response []byte, err error) {
@@ -64,14 +66,14 @@ func (y *relay) Command(r rooms.Room, to []byte) (response []byte, err error) {
 	return mustJSON(y.received), err
 }
 
-func (y *relay) Receive(rooms.Room, rooms.Message) ([]byte, error) {
+func (y *relay) Receive(rooms.Room, string, []byte) ([]byte, error) {
 	y.received++
 	return nil, nil
 }
 
 func TestScriptedCrashBeforeAMessageLeaves(t *testing.T) {
 	runScript(t, 1, func(s *script) {
-		s.serve(rooms.Kind{Name: "relay", New: func() rooms.Handler { return &relay{} }})
+		s.serve(rooms.Kind{Name: "relay", New: func() rooms.Handler { return &relay{} }, Routes: relayRoutes})
 		s.createRoom("relay/from")
 		s.createRoom("relay/to")
 		time.Sleep(5 * time.Second)
@@ -97,7 +99,7 @@ func (w kindPerHost) kinds(p *process) []rooms.Kind { return []rooms.Kind{w.of[p
 // The target has missed its release. It asks its sender, which unloads between two attempts and restarts on the same host.
 func TestScriptedSenderUnloadsBetweenRetries(t *testing.T) {
 	runScript(t, 2, func(s *script) {
-		from := rooms.Kind{Name: "from", EmptyAfter: time.Second, Durability: rooms.Journal(), New: func() rooms.Handler { return &relay{} }}
+		from := rooms.Kind{Name: "from", EmptyAfter: time.Second, Durability: rooms.Journal(), New: func() rooms.Handler { return &relay{} }, Routes: relayRoutes}
 		to := from
 		to.Name = "to"
 		s.serveKindsOf(kindPerHost{of: map[*node]rooms.Kind{s.hosts[0]: from, s.hosts[1]: to}})
@@ -152,7 +154,7 @@ func TestScriptedOverdueTimersPanic(t *testing.T) {
 // Rooms that fail over together postpone their first checkpoints. Half of them change, and then their hosts crash again.
 func TestScriptedCrashAfterAMassFailover(t *testing.T) {
 	runScript(t, 2, func(s *script) {
-		s.serve(rooms.Kind{Name: "desk", New: func() rooms.Handler { return &desk{} }})
+		s.serve(rooms.Kind{Name: "desk", New: func() rooms.Handler { return &desk{} }, Routes: deskRoutes})
 		tabs, want := make([]*tab, 40), map[*tab]string{}
 		for i := range tabs {
 			room := fmt.Sprint("desk/", i)

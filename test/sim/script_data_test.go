@@ -14,7 +14,6 @@ import (
 	"github.com/limpet-games/limpet/internal/base/sys/retry"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // A global room keeps a deletion from finishing, until all hosts have crashed.
@@ -179,6 +178,8 @@ type depot struct {
 	}
 }
 
+var depotRoutes = []rooms.Route{rooms.OnCommand((*depot).Command)}
+
 func (d *depot) State() any { return &d.state }
 
 func (d *depot) Start(rooms.Room, rooms.Start) {
@@ -206,11 +207,12 @@ func (d *depot) note(what string) { d.state.Done = append(d.state.Done, what) }
 func (s *script) startDepot(d rooms.Durability, release <-chan struct{}) *tab {
 	wait := func(ctx context.Context, d time.Duration) ([]byte, error) { retry.Sleep(ctx, d); return nil, ctx.Err() }
 	s.serve(rooms.Kind{
-		Name: "depot", Durability: d, Grace: longGrace, New: func() rooms.Handler { return &depot{release: release} },
+		Name: "depot", Durability: d, Grace: longGrace, New: func() rooms.Handler { return &depot{release: release} }, Routes: depotRoutes,
 		Tasks: map[string]rooms.TaskFunc{"slow": func(ctx context.Context, _ rooms.Task) ([]byte, error) { return wait(ctx, 5*time.Second) }},
-	}, methods.Admitting(rooms.Kind{
+	}, rooms.Kind{
 		Name: "gate", New: func() rooms.Handler { return new(depot) },
-	}, func(ctx context.Context, _ rooms.Applicant) ([]byte, error) { return wait(ctx, time.Second) }))
+		Routes: append([]rooms.Route{rooms.OnAdmit(func(ctx context.Context, _ rooms.Applicant) ([]byte, error) { return wait(ctx, time.Second) }, admitAll)}, depotRoutes...),
+	})
 	t, err := s.newPlayer("ann").open("depot/a", nil, nil, nil)
 	s.must(err)
 	s.command("depot/a", "1")

@@ -101,7 +101,7 @@ func TestScriptedFailedCallsOfAnArchivedRoomAreNotReported(t *testing.T) {
 func TestScriptedUnarchivedRoomGetsItsDeferredReply(t *testing.T) {
 	runScript(t, 1, func(s *script) {
 		var replies atomic.Int32
-		s.serve(rooms.Kind{Name: "asker", New: func() rooms.Handler { return &asker{replies: &replies} }, EmptyAfter: time.Second})
+		s.serve(rooms.Kind{Name: "asker", New: func() rooms.Handler { return &asker{replies: &replies} }, Routes: askerRoutes, EmptyAfter: time.Second})
 		s.createRoom("asker/a")
 		s.createRoom("asker/b")
 		s.command("asker/a", "ask")
@@ -123,10 +123,12 @@ type asker struct {
 	replies *atomic.Int32 `cbor:"-"`
 }
 
-func (a *asker) State() any                                     { return &a.waiting }
-func (a *asker) Reply(rooms.Room, rooms.Message, []byte, error) { a.replies.Add(1) }
+var askerRoutes = []rooms.Route{rooms.OnMessage((*asker).Receive), rooms.OnReply((*asker).Reply), rooms.OnCommand((*asker).Command)}
 
-func (a *asker) Receive(r rooms.Room, _ rooms.Message) ([]byte, error) {
+func (a *asker) State() any                                      { return &a.waiting }
+func (a *asker) Reply(rooms.Room, string, []byte, []byte, error) { a.replies.Add(1) }
+
+func (a *asker) Receive(r rooms.Room, _ string, _ []byte) ([]byte, error) {
 	a.waiting = rooms.Defer(r)
 	return nil, nil
 }
@@ -144,6 +146,12 @@ type hangsOnArrival struct {
 	release <-chan struct{} `cbor:"-"`
 }
 
+var hangsOnArrivalRoutes = []rooms.Route{
+	rooms.OnJoin((*hangsOnArrival).Join),
+	rooms.OnInput((*hangsOnArrival).Input),
+	rooms.OnRequest((*hangsOnArrival).Request),
+}
+
 func (h *hangsOnArrival) Start(_ rooms.Room, s rooms.Start) {
 	if s.Why == rooms.Moved {
 		<-h.release
@@ -154,7 +162,7 @@ func TestScriptedStartHangsAfterAMigration(t *testing.T) {
 	runScript(t, 2, func(s *script) {
 		release := make(chan struct{})
 		defer close(release)
-		s.serve(rooms.Kind{Name: "desk", Grace: longGrace, New: func() rooms.Handler { return &hangsOnArrival{release: release} }})
+		s.serve(rooms.Kind{Name: "desk", Grace: longGrace, New: func() rooms.Handler { return &hangsOnArrival{release: release} }, Routes: hangsOnArrivalRoutes})
 		tab, err := s.newPlayer("ann").open(deskRoom, nil, nil, nil)
 		s.must(err)
 		defer tab.Close()

@@ -63,10 +63,11 @@ func (h *mailroom[M]) Command(r rooms.Room, data []byte) (_ []byte, err error) {
 	return []byte(strings.Join(h.state.Log, "; ")), err
 }
 
-func (h *mailroom[M]) Input(r rooms.Room, _ rooms.Member, data []byte) {
+func (h *mailroom[M]) Input(r rooms.Room, _ rooms.Member, data []byte) error {
 	if _, err := h.Command(r, data); err != nil {
 		panic(err)
 	}
+	return nil
 }
 
 func (h *mailroom[M]) TransferDone(_ rooms.Room, t rooms.TransferResult) {
@@ -125,7 +126,7 @@ func mailroomKinds[M any](d rooms.Durability) []rooms.Kind {
 		Name: "mailroom", New: func() rooms.Handler { return new(mailroom[M]) }, Durability: d, EmptyAfter: time.Minute, CreatedBy: rooms.Clients,
 		Routes: []rooms.Route{
 			rooms.OnMessage((*mailroom[M]).receive), rooms.OnReply((*mailroom[M]).replied),
-			rooms.OnAdmit(admitToMailroom[M], (*mailroom[M]).join), rooms.OnConfigure((*mailroom[M]).configure),
+			rooms.OnAdmit(admitToMailroom[M], (*mailroom[M]).join), rooms.OnConfigure((*mailroom[M]).configure), rooms.OnCommand((*mailroom[M]).Command), rooms.OnInput((*mailroom[M]).Input),
 		},
 	}}
 }

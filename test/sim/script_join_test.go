@@ -38,7 +38,7 @@ type greeters struct {
 func (w *greeters) kinds(p *process) []rooms.Kind {
 	return []rooms.Kind{{Name: "hall", Durability: w.durability, New: func() rooms.Handler {
 		return &greeter{onJoin: func() { w.joinedAt <- p }}
-	}}}
+	}, Routes: []rooms.Route{rooms.OnJoin((*greeter).Join)}}}
 }
 
 // The room accepts a join, but its response never reaches the gateway, which retries.

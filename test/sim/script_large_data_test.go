@@ -18,7 +18,7 @@ import (
 func TestScriptedLargeStateIsImportedAndExported(t *testing.T) {
 	runScript(t, 1, func(s *script) {
 		const room = "easel/a"
-		s.serve(rooms.Kind{Name: "easel", New: func() rooms.Handler { return new(easel) }})
+		s.serve(rooms.Kind{Name: "easel", New: func() rooms.Handler { return new(easel) }, Routes: easelRoutes})
 		s.createRoom(room)
 		data := func(route string, order, result any) response {
 			res := s.callNode(s.gateways[0], http.MethodPost, "/v1/data/"+route, "", string(mustJSON(order)))

@@ -30,7 +30,7 @@ func (*noise) Command(rooms.Room, []byte) ([]byte, error) {
 func TestScriptedTooManyKeys(t *testing.T) {
 	runScript(t, 1, func(s *script) {
 		const room, limit = "noise/one", 64 << 20
-		s.serve(rooms.Kind{Name: "noise", New: func() rooms.Handler { return &noise{} }})
+		s.serve(rooms.Kind{Name: "noise", New: func() rooms.Handler { return &noise{} }, Routes: []rooms.Route{rooms.OnCommand((*noise).Command)}})
 		s.createRoom(room)
 		send := func(key string) response {
 			return s.callNode(s.hosts[0], http.MethodPost, commandPath(room), key, "{}")

@@ -97,7 +97,7 @@ func newLossTable(base *script, store string) *lossTable {
 func (s *lossTable) kinds(*process) []rooms.Kind {
 	return []rooms.Kind{{Name: "bank", Durability: rooms.Journal(), EmptyAfter: time.Second, New: func() rooms.Handler {
 		return &piggyBank{created: func(string) {}}
-	}}}
+	}, Routes: piggyBankRoutes}}
 }
 
 // noBackups stands for the part of a host that would make backups.

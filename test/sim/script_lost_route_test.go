@@ -38,11 +38,12 @@ func (loans) kinds(p *process) []rooms.Kind {
 	if p.build != 0 {
 		routes = nil
 	}
+	routes = append(routes, rooms.OnCommand((*borrower).Command))
 	newBorrower := func() rooms.Handler { return new(borrower) }
 	return []rooms.Kind{
 		{Name: "borrower", New: newBorrower, Routes: routes, EmptyAfter: 20 * time.Second},
 		{Name: "journaled-borrower", New: newBorrower, Routes: routes, EmptyAfter: 20 * time.Second, Durability: rooms.Journal()},
-		{Name: "lender", New: func() rooms.Handler { return new(lender) }, CreatedBy: rooms.Rooms, Routes: []rooms.Route{rooms.OnMessage((*lender).receive)}},
+		{Name: "lender", New: func() rooms.Handler { return new(lender) }, CreatedBy: rooms.Rooms, Routes: []rooms.Route{rooms.OnMessage((*lender).receive), rooms.OnCommand((*lender).Command)}},
 	}
 }
 

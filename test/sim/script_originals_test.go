@@ -28,9 +28,9 @@ func (w *purses) kinds(*process) []rooms.Kind {
 		saved = func() rooms.Handler { return &purse[renamed]{coins: func(s *renamed) *int { return &s.Coins }} }
 	}
 	return []rooms.Kind{
-		{Name: "purse", New: saved, EmptyAfter: 20 * time.Second, Durability: rooms.Checkpoint(time.Second)},
-		{Name: "journaled-purse", New: journaled, CreatedBy: rooms.Clients | rooms.Rooms, EmptyAfter: 20 * time.Second, Durability: rooms.Journal()},
-		{Name: "logged-purse", New: saved, EmptyAfter: 20 * time.Second, Durability: rooms.Journal()},
+		{Name: "purse", New: saved, Routes: purseRoutes, EmptyAfter: 20 * time.Second, Durability: rooms.Checkpoint(time.Second)},
+		{Name: "journaled-purse", New: journaled, Routes: purseRoutes, CreatedBy: rooms.Clients | rooms.Rooms, EmptyAfter: 20 * time.Second, Durability: rooms.Journal()},
+		{Name: "logged-purse", New: saved, Routes: purseRoutes, EmptyAfter: 20 * time.Second, Durability: rooms.Journal()},
 	}
 }
 

@@ -17,6 +17,8 @@ type showdown struct {
 	state showdownState
 }
 
+var showdownRoutes = []rooms.Route{rooms.OnInput((*showdown).Input), rooms.OnCommand((*showdown).Command)}
+
 type showdownState struct {
 	Ends, Ended time.Time
 	Moves       int
@@ -42,11 +44,12 @@ func (g *showdown) look(r rooms.Room) {
 	}
 }
 
-func (g *showdown) Input(r rooms.Room, _ rooms.Member, _ []byte) {
+func (g *showdown) Input(r rooms.Room, _ rooms.Member, _ []byte) error {
 	g.look(r)
 	if g.state.Ended.IsZero() && r.Now().Before(g.state.Ends) {
 		g.state.Moves++
 	}
+	return nil
 }
 
 func (g *showdown) Timer(r rooms.Room, _ string) {
@@ -59,16 +62,21 @@ func (g *showdown) Back(r rooms.Room, _ rooms.Member)    { g.look(r) }
 
 type tickingShowdown struct{ *showdown }
 
+var tickingShowdownRoutes = []rooms.Route{rooms.OnInput(tickingShowdown.Input), rooms.OnCommand(tickingShowdown.Command)}
+
 func (g tickingShowdown) Tick(r rooms.Room, _ time.Duration) { g.look(r) }
 
 // Input leaves the deadline to the timer, because ticks and the time need not wait for clients that reconnect.
-func (g tickingShowdown) Input(rooms.Room, rooms.Member, []byte) {
+func (g tickingShowdown) Input(rooms.Room, rooms.Member, []byte) error {
 	if g.state.Ended.IsZero() {
 		g.state.Moves++
 	}
+	return nil
 }
 
 type pausingShowdown struct{ *showdown }
+
+var pausingShowdownRoutes = []rooms.Route{rooms.OnInput(pausingShowdown.Input), rooms.OnCommand(pausingShowdown.Command)}
 
 func (g pausingShowdown) Recovered(r rooms.Room, down time.Duration) {
 	g.state.Down += down
@@ -90,9 +98,9 @@ func beginShowdowns(s *script, before time.Duration) *showdowns {
 	w := &showdowns{script: s, tabs: map[string][]*tab{}}
 	plain := func() *showdown { return &showdown{state: showdownState{Absent: map[string]bool{}}} }
 	kinds := []rooms.Kind{
-		{Name: "plain", New: func() rooms.Handler { return plain() }},
-		{Name: "ticking", New: func() rooms.Handler { return tickingShowdown{plain()} }},
-		{Name: "pausing", New: func() rooms.Handler { return pausingShowdown{plain()} }},
+		{Name: "plain", New: func() rooms.Handler { return plain() }, Routes: showdownRoutes},
+		{Name: "ticking", New: func() rooms.Handler { return tickingShowdown{plain()} }, Routes: tickingShowdownRoutes},
+		{Name: "pausing", New: func() rooms.Handler { return pausingShowdown{plain()} }, Routes: pausingShowdownRoutes},
 	}
 	for _, k := range kinds {
 		k.Name, k.Durability = k.Name+"-journal", rooms.Journal()

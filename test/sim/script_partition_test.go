@@ -11,7 +11,7 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-var residentKind = rooms.Kind{Name: "resident", New: func() rooms.Handler { return &register{} }, EmptyAfter: time.Hour}
+var residentKind = rooms.Kind{Name: "resident", New: func() rooms.Handler { return &register{} }, Routes: registerRoutes, EmptyAfter: time.Hour}
 
 func TestScriptedRoomsStartInAShortPartition(t *testing.T) {
 	runScript(t, 3, func(s *script) {

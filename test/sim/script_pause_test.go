@@ -20,9 +20,9 @@ type stopwatch struct {
 
 const stopwatchRoom = "stopwatch/s1"
 
-func (g *stopwatch) State() any                           { return &g.ticks }
-func (*stopwatch) Input(rooms.Room, rooms.Member, []byte) {}
-func (*stopwatch) Recovered(rooms.Room, time.Duration)    {}
+func (g *stopwatch) State() any                                 { return &g.ticks }
+func (*stopwatch) Input(rooms.Room, rooms.Member, []byte) error { return nil }
+func (*stopwatch) Recovered(rooms.Room, time.Duration)          {}
 
 func (g *stopwatch) Tick(r rooms.Room, _ time.Duration) {
 	g.ticks++
@@ -90,7 +90,7 @@ func withStopwatch(t *testing.T, drainSpread string, f func(s *script, open func
 		runScript(t, 1, func(s *script) {
 			s.gatewayFlags = []string{"--drain-spread", drainSpread}
 			s.serve(rooms.Kind{
-				Name: "stopwatch", New: func() rooms.Handler { return &stopwatch{} },
+				Name: "stopwatch", New: func() rooms.Handler { return &stopwatch{} }, Routes: []rooms.Route{rooms.OnInput((*stopwatch).Input)},
 				Durability: d, TickRate: 10, Grace: longGrace, MaxSpectators: 1,
 			})
 			s.createRoom(stopwatchRoom)
@@ -194,7 +194,7 @@ func TestScriptedDrainDoesNotWaitForASilentPlayer(t *testing.T) {
 // token or an older one, twice each, at either gateway.
 func TestScriptedAbandonedConnectionsReplaceNobody(t *testing.T) {
 	runScript(t, 1, func(s *script) {
-		s.serve(rooms.Kind{Name: "desk", New: func() rooms.Handler { return &desk{} }, Grace: longGrace})
+		s.serve(rooms.Kind{Name: "desk", New: func() rooms.Handler { return &desk{} }, Routes: deskRoutes, Grace: longGrace})
 		p := s.newPlayer("racer")
 		join := func(urls []string, tap *wiretap) (*tab, error) {
 			c, err := client.Dial(s.t.Context(), client.Config{

@@ -36,8 +36,25 @@ type puppet struct {
 	state struct{ Notes []string }
 }
 
+var puppetRoutes = []rooms.Route{
+	rooms.OnJoin((*puppet).Join),
+	rooms.OnInput((*puppet).Input),
+	rooms.OnRequest((*puppet).Request),
+	rooms.OnMessage((*puppet).Receive),
+	rooms.OnReply((*puppet).Reply),
+	rooms.OnCommand((*puppet).Command),
+}
+
 func puppetKind(name string, d rooms.Durability, c cues) rooms.Kind {
-	return rooms.Kind{Name: name, Durability: d, Grace: longGrace, CreatedBy: rooms.Clients | rooms.Rooms, New: func() rooms.Handler { return &puppet{cues: c} }}
+	return rooms.Kind{Name: name, Durability: d, Grace: longGrace, CreatedBy: rooms.Clients | rooms.Rooms, New: func() rooms.Handler { return &puppet{cues: c} }, Routes: puppetRoutes}
+}
+
+// admittingPuppetKind is like puppetKind, with an admission before each join.
+func admittingPuppetKind(name string, d rooms.Durability, admit func(context.Context, rooms.Applicant) ([]byte, error)) rooms.Kind {
+	k := puppetKind(name, d, nil)
+	k.Routes = slices.Clone(k.Routes)
+	k.Routes[0] = rooms.OnAdmit(admit, func(p *puppet, r rooms.Room, m rooms.Member, data, _ []byte) error { return p.Join(r, m, data) })
+	return k
 }
 
 func (p *puppet) call(name string, r rooms.Room, m rooms.Member) {
@@ -46,25 +63,26 @@ func (p *puppet) call(name string, r rooms.Room, m rooms.Member) {
 	}
 }
 
-func (p *puppet) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (p *puppet) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	if p.cues[string(data)] == nil && len(data) > 0 {
 		p.state.Notes = append(p.state.Notes, string(data))
 	}
 	p.call(string(data), r, m)
+	return nil
 }
 
 func (p *puppet) Join(r rooms.Room, m rooms.Member, data []byte) error {
-	p.Input(r, m, data)
+	_ = p.Input(r, m, data)
 	return nil
 }
 
 func (p *puppet) Request(r rooms.Room, m rooms.Member, data []byte) ([]byte, error) {
-	p.Input(r, m, data)
+	_ = p.Input(r, m, data)
 	return nil, nil
 }
 
-func (p *puppet) Receive(r rooms.Room, msg rooms.Message) ([]byte, error) {
-	return p.Request(r, nil, msg.Data)
+func (p *puppet) Receive(r rooms.Room, _ string, data []byte) ([]byte, error) {
+	return p.Request(r, nil, data)
 }
 
 func (p *puppet) Command(r rooms.Room, data []byte) ([]byte, error) {
@@ -78,8 +96,8 @@ func (p *puppet) TransferDone(_ rooms.Room, t rooms.TransferResult) {
 	p.state.Notes = append(p.state.Notes, fmt.Sprint("transfer: ", t.Err))
 }
 
-func (p *puppet) Reply(_ rooms.Room, sent rooms.Message, _ []byte, err error) {
-	p.state.Notes = append(p.state.Notes, fmt.Sprintf("%s: %v", sent.Data, err))
+func (p *puppet) Reply(_ rooms.Room, _ string, payload []byte, _ []byte, err error) {
+	p.state.Notes = append(p.state.Notes, fmt.Sprintf("%s: %v", payload, err))
 }
 
 // Drain keeps the room on its host while its last note is "busy".
@@ -90,7 +108,7 @@ func (p *puppet) Drain(rooms.Room, time.Duration) bool {
 
 func (p *puppet) State() any                                         { return &p.state }
 func (p *puppet) Start(r rooms.Room, _ rooms.Start)                  { p.call("Start", r, nil) }
-func (p *puppet) Timer(r rooms.Room, name string)                    { p.Input(r, nil, []byte(name)) }
+func (p *puppet) Timer(r rooms.Room, name string)                    { _ = p.Input(r, nil, []byte(name)) }
 func (p *puppet) Sync(r rooms.Room, m rooms.Member)                  { p.call("Sync", r, m) }
 func (p *puppet) Dropped(r rooms.Room, m rooms.Member)               { p.call("Dropped", r, m) }
 func (p *puppet) Back(r rooms.Room, m rooms.Member)                  { p.call("Back", r, m) }

@@ -40,7 +40,7 @@ func TestScriptedRestoreUnderRunningHosts(t *testing.T) {
 							s.failf("bank/"+name, "was created anew")
 						}
 					}}
-				}})
+				}, Routes: piggyBankRoutes})
 				stop := s.play()
 				s.takeBackup()
 				time.Sleep(20 * time.Second)

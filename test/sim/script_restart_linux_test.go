@@ -234,13 +234,17 @@ func TestScriptedRestartDropsKinds(t *testing.T) {
 // closingTurnstile is a turnstile with a bug: it closes its room.
 type closingTurnstile struct{ turnstile }
 
-func (*closingTurnstile) Input(r rooms.Room, _ rooms.Member, _ []byte) { r.Close("by mistake") }
+func (*closingTurnstile) Input(r rooms.Room, _ rooms.Member, _ []byte) error {
+	r.Close("by mistake")
+	return nil
+}
 
 func TestScriptedNewBuildClosesAUsersRoom(t *testing.T) {
 	runScript(t, 1, func(s *script) {
-		good := rooms.Kind{Name: "home", PerUser: true, New: newTurnstile}
+		good := rooms.Kind{Name: "home", PerUser: true, New: newTurnstile, Routes: turnstileRoutes}
 		bad := good
 		bad.New = func() rooms.Handler { return &closingTurnstile{} }
+		bad.Routes = []rooms.Route{rooms.OnInput((*closingTurnstile).Input)}
 		s.serveUpgrade([]rooms.Kind{good}, []rooms.Kind{bad})
 		c := s.newCommuter("home/commuter")
 		defer c.Close()

@@ -85,7 +85,7 @@ func TestScriptedRollbackBetweenTwoHeartbeats(t *testing.T) {
 	runScript(t, 1, func(s *script) {
 		const room = "quiet/one"
 		s.store.HideServer()
-		s.serve(rooms.Kind{Name: "quiet", New: func() rooms.Handler { return &register{} }})
+		s.serve(rooms.Kind{Name: "quiet", New: func() rooms.Handler { return &register{} }, Routes: registerRoutes})
 		s.createRoom(room)
 		time.Sleep(repairTime)
 		s.at("beat.counted", func(*process) {})()
@@ -153,7 +153,7 @@ func TestScriptedUnsavedInputUnderANewClaim(t *testing.T) {
 	for _, d := range []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()} {
 		for _, crash := range []bool{true, false} {
 			runScript(t, 2, func(s *script) {
-				s.serve(rooms.Kind{Name: "desk", New: func() rooms.Handler { return &desk{} }, Durability: d})
+				s.serve(rooms.Kind{Name: "desk", New: func() rooms.Handler { return &desk{} }, Routes: deskRoutes, Durability: d})
 				tab, err := s.newPlayer("ann").open(deskRoom, nil, nil, nil)
 				s.must(err)
 				defer tab.Close()
@@ -190,7 +190,7 @@ func TestScriptedUnsavedInputUnderANewClaim(t *testing.T) {
 func TestScriptedStartBehindTheDirectory(t *testing.T) {
 	runScript(t, 2, func(s *script) {
 		s.store.HideServer()
-		s.serve(rooms.Kind{Name: "quiet", New: func() rooms.Handler { return &register{} }, EmptyAfter: 50 * time.Millisecond})
+		s.serve(rooms.Kind{Name: "quiet", New: func() rooms.Handler { return &register{} }, Routes: registerRoutes, EmptyAfter: 50 * time.Millisecond})
 		for n := range 8 { // placement may choose the same host twice
 			room := fmt.Sprint("quiet/", n)
 			s.createRoom(room)
@@ -215,7 +215,7 @@ func TestScriptedStartBehindTheDirectory(t *testing.T) {
 func TestScriptedStartPastAnEntry(t *testing.T) {
 	runScript(t, 2, func(s *script) {
 		s.store.HideServer()
-		s.serve(rooms.Kind{Name: "quiet", New: func() rooms.Handler { return &register{} }, EmptyAfter: 50 * time.Millisecond})
+		s.serve(rooms.Kind{Name: "quiet", New: func() rooms.Handler { return &register{} }, Routes: registerRoutes, EmptyAfter: 50 * time.Millisecond})
 		stale, fresh := s.gateways[0], s.gateways[1]
 		for n := range 40 { // it depends on the room's owner and placement
 			room := fmt.Sprint("quiet/", n)
@@ -261,7 +261,7 @@ func TestScriptedUnnoticedLossOfKeys(t *testing.T) {
 			runScript(t, 2, func(s *script) {
 				const room = "lasting/r"
 				s.store.HideServer()
-				s.serve(rooms.Kind{Name: "lasting", New: func() rooms.Handler { return &register{} },
+				s.serve(rooms.Kind{Name: "lasting", New: func() rooms.Handler { return &register{} }, Routes: registerRoutes,
 					Durability: rooms.Journal(), EmptyAfter: time.Hour})
 				s.createRoom(room)
 				s.keyedCommand(room, "first", "7")

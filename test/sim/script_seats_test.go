@@ -10,7 +10,6 @@ import (
 
 	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -216,10 +215,11 @@ func TestScriptedSeatIsPlayableAfterAReclaim(t *testing.T) {
 
 func slowAdmission(k *rooms.Kind) {
 	k.MaxMembers = 1
-	*k = methods.Admitting(*k, func(ctx context.Context, _ rooms.Applicant) ([]byte, error) {
+	admit := func(ctx context.Context, _ rooms.Applicant) ([]byte, error) {
 		sleep(ctx, time.Second)
 		return nil, nil
-	})
+	}
+	k.Routes = []rooms.Route{rooms.OnAdmit(admit, func(c *cabin, r rooms.Room, m rooms.Member, data, _ []byte) error { return c.Join(r, m, data) })}
 }
 
 func TestScriptedSeatOfRacingAttempts(t *testing.T) {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -34,9 +33,11 @@ type lodger struct {
 }
 
 func (s *script) newLodger() *lodger {
-	s.serve(methods.Admitting(rooms.Kind{
+	admit := func(ctx context.Context, _ rooms.Applicant) ([]byte, error) { sleep(ctx, innDelay); return nil, nil }
+	s.serve(rooms.Kind{
 		Name: "inn", New: func() rooms.Handler { return &inn{} }, Grace: longGrace,
-	}, func(ctx context.Context, _ rooms.Applicant) ([]byte, error) { sleep(ctx, innDelay); return nil, nil }))
+		Routes: []rooms.Route{rooms.OnAdmit(admit, admitAll), rooms.OnCommand((*inn).Command)},
+	})
 	p := s.newPlayer("ann")
 	tab, first := s.openWithToken(p, "inn/a")
 	time.Sleep(settleTime)
@@ -99,3 +100,6 @@ func TestScriptedLostTokenOfAnEarlierStay(t *testing.T) {
 		}
 	})
 }
+
+// admitAll is a join that accepts whomever its admission has.
+func admitAll(rooms.Handler, rooms.Room, rooms.Member, []byte, []byte) error { return nil }

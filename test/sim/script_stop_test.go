@@ -24,10 +24,11 @@ func (d *diary) State() any         { return &d.state }
 func (d *diary) Shared() rooms.View { return &d.state }
 func (d *diary) Stop(r rooms.Room)  { d.write(r, "stop") }
 
-func (d *diary) Input(r rooms.Room, _ rooms.Member, data []byte) {
+func (d *diary) Input(r rooms.Room, _ rooms.Member, data []byte) error {
 	d.write(r, string(data))
 	notify(d.busy)
 	time.Sleep(200 * time.Millisecond)
+	return nil
 }
 
 func (d *diary) write(r rooms.Room, entry string) {
@@ -43,7 +44,7 @@ func TestScriptedShutdownDuringAStep(t *testing.T) {
 			runScript(t, 1, func(s *script) {
 				const room = "diary/one"
 				busy := make(chan struct{}, 1)
-				s.serve(rooms.Kind{Name: "diary", New: func() rooms.Handler { return &diary{busy: busy} }, Durability: durability})
+				s.serve(rooms.Kind{Name: "diary", New: func() rooms.Handler { return &diary{busy: busy} }, Routes: []rooms.Route{rooms.OnInput((*diary).Input)}, Durability: durability})
 				var mu sync.Mutex
 				var heard []string
 				var seen diary

@@ -22,6 +22,13 @@ type piggyBank struct {
 	state   struct{ Coins, Failed, Transferred int }
 }
 
+var piggyBankRoutes = []rooms.Route{
+	rooms.OnRequest((*piggyBank).Request),
+	rooms.OnMessage((*piggyBank).Receive),
+	rooms.OnReply((*piggyBank).Reply),
+	rooms.OnCommand((*piggyBank).Command),
+}
+
 func (b *piggyBank) State() any { return &b.state }
 
 func (b *piggyBank) Start(r rooms.Room, s rooms.Start) {
@@ -51,12 +58,12 @@ func (b *piggyBank) Command(r rooms.Room, data []byte) (_ []byte, err error) {
 	return mustJSON(b.state), err
 }
 
-func (b *piggyBank) Receive(rooms.Room, rooms.Message) ([]byte, error) {
+func (b *piggyBank) Receive(rooms.Room, string, []byte) ([]byte, error) {
 	b.state.Coins++
 	return nil, nil
 }
 
-func (b *piggyBank) Reply(_ rooms.Room, _ rooms.Message, _ []byte, err error) {
+func (b *piggyBank) Reply(_ rooms.Room, _ string, _ []byte, _ []byte, err error) {
 	if err != nil {
 		b.state.Failed++
 	}
@@ -83,8 +90,8 @@ func runLossScript(t *testing.T, isForgotten bool, f func(*lossScript)) {
 				}
 			}}
 		}
-		s.serve(rooms.Kind{Name: "bank", Durability: rooms.Journal(), EmptyAfter: time.Second, New: newBank},
-			rooms.Kind{Name: "fleeting", Durability: rooms.None(), New: newBank})
+		s.serve(rooms.Kind{Name: "bank", Durability: rooms.Journal(), EmptyAfter: time.Second, New: newBank, Routes: piggyBankRoutes},
+			rooms.Kind{Name: "fleeting", Durability: rooms.None(), New: newBank, Routes: piggyBankRoutes})
 		ann := s.joinAs("ann", "bank/ann")
 		s.wantCoins(ann, 1)
 		s.must(ann.room.Leave(s.t.Context()))

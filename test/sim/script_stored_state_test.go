@@ -33,7 +33,7 @@ func (b *visitorBook) Command(r rooms.Room, name []byte) ([]byte, error) {
 }
 
 func (s *script) serveBooks(d rooms.Durability) {
-	s.serve(rooms.Kind{Name: "book", Durability: d, EmptyAfter: time.Hour, New: func() rooms.Handler { return &visitorBook{} }})
+	s.serve(rooms.Kind{Name: "book", Durability: d, EmptyAfter: time.Hour, New: func() rooms.Handler { return &visitorBook{} }, Routes: []rooms.Route{rooms.OnCommand((*visitorBook).Command)}})
 }
 
 func (s *script) createBook(room string, names ...string) {

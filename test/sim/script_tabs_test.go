@@ -72,7 +72,7 @@ func TestScriptedTakeoverAfterACrash(t *testing.T) {
 func TestScriptedLateResumeOfAClosedPage(t *testing.T) {
 	for _, mode := range []wire.Mode{wire.ModeJoin, wire.ModeSpectate} {
 		runScript(t, 1, func(s *script) {
-			s.serve(rooms.Kind{Name: "desk", New: func() rooms.Handler { return &desk{} }, Grace: longGrace, MaxSpectators: 4})
+			s.serve(rooms.Kind{Name: "desk", New: func() rooms.Handler { return &desk{} }, Routes: deskRoutes, Grace: longGrace, MaxSpectators: 4})
 			s.createRoom(deskRoom)
 			p := s.newPlayer("reloader")
 			load := func(via *node, tap *wiretap, patience time.Duration) (*tab, error) {

@@ -102,6 +102,7 @@ func TestScriptedPlannedMovesWaitForTasks(t *testing.T) {
 					var all []string
 					for _, k := range turnstileKinds {
 						k.New, k.Tasks = func() rooms.Handler { return &thinker{} }, map[string]rooms.TaskFunc{"think": w.think}
+						k.Routes = []rooms.Route{rooms.OnInput((*thinker).Input), rooms.OnCommand((*thinker).Command)}
 						kinds, all = append(kinds, k), append(all, k.Name+"/a")
 					}
 					s.serve(kinds...)

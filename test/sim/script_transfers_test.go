@@ -32,7 +32,7 @@ func (h *hall) Command(r rooms.Room, name []byte) ([]byte, error) {
 	return mustJSON(h.transferred), nil
 }
 
-var hallKind = rooms.Kind{Name: "hall", New: func() rooms.Handler { return &hall{} }, Durability: rooms.Journal()}
+var hallKind = rooms.Kind{Name: "hall", New: func() rooms.Handler { return &hall{} }, Routes: []rooms.Route{rooms.OnCommand((*hall).Command)}, Durability: rooms.Journal()}
 
 // The second transfer fits only because the first has ended, which the replay must know.
 func TestScriptedReplayOfFullTransfers(t *testing.T) {
@@ -117,6 +117,8 @@ func TestScriptedTokenOfAForgottenMember(t *testing.T) {
 // finalHall is a hall that closes when it has transferred its members.
 type finalHall struct{ hall }
 
+var finalHallRoutes = []rooms.Route{rooms.OnCommand((*finalHall).Command)}
+
 func (h *finalHall) Command(r rooms.Room, name []byte) ([]byte, error) {
 	defer r.Close("over")
 	return h.hall.Command(r, name)
@@ -128,7 +130,7 @@ func TestScriptedCommandForAClosedSource(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			runScript(t, 2, func(s *script) {
 				const room = "final/one"
-				s.serve(hallKind, rooms.Kind{Name: "final", New: func() rooms.Handler { return &finalHall{} }, Durability: durability})
+				s.serve(hallKind, rooms.Kind{Name: "final", New: func() rooms.Handler { return &finalHall{} }, Routes: finalHallRoutes, Durability: durability})
 				tab, _ := s.openWithToken(s.newPlayer("ann"), room)
 				tab.Close()
 				for _, c := range []struct {
@@ -153,7 +155,7 @@ func TestScriptedCommandForAClosedSource(t *testing.T) {
 func TestScriptedRepeatedSeatRequest(t *testing.T) {
 	runScript(t, 2, func(s *script) {
 		const source, target = "porch/one", "hall/match"
-		s.serve(hallKind, rooms.Kind{Name: "porch", New: hallKind.New})
+		s.serve(hallKind, rooms.Kind{Name: "porch", New: hallKind.New, Routes: hallKind.Routes})
 		ann := s.newPlayer("ann")
 		tab, token := s.openWithToken(ann, source)
 		defer tab.Close()
@@ -178,7 +180,7 @@ func TestScriptedRepeatedSeatRequest(t *testing.T) {
 func TestScriptedSeatRequestAfterARollback(t *testing.T) {
 	runScript(t, 2, func(s *script) {
 		const source, target = "porch/one", "hall/match"
-		s.serve(hallKind, rooms.Kind{Name: "porch", New: hallKind.New})
+		s.serve(hallKind, rooms.Kind{Name: "porch", New: hallKind.New, Routes: hallKind.Routes})
 		ann := s.newPlayer("ann")
 		var latest atomic.Pointer[[]byte]
 		tab, err := ann.open(source, nil, &wiretap{received: func(msg []byte) {
@@ -227,7 +229,7 @@ func TestScriptedCrashOfAClosedSource(t *testing.T) {
 			t.Run(name+" "+what, func(t *testing.T) {
 				runScript(t, 1, func(s *script) {
 					const room = "final/one"
-					s.serve(hallKind, rooms.Kind{Name: "final", New: func() rooms.Handler { return &finalHall{} }, Durability: durability})
+					s.serve(hallKind, rooms.Kind{Name: "final", New: func() rooms.Handler { return &finalHall{} }, Routes: finalHallRoutes, Durability: durability})
 					tab, _ := s.openWithToken(s.newPlayer("ann"), room)
 					defer tab.Close()
 					after(s, tab, func() { s.command(room, "match") })

@@ -19,9 +19,11 @@ type treadmill struct {
 	}
 }
 
-func (g *treadmill) State() any                             { return &g.state }
-func (g *treadmill) Input(rooms.Room, rooms.Member, []byte) {}
-func (g *treadmill) Recovered(rooms.Room, time.Duration)    { g.state.Stopped = true }
+var treadmillRoutes = []rooms.Route{rooms.OnInput((*treadmill).Input), rooms.OnCommand((*treadmill).Command)}
+
+func (g *treadmill) State() any                                   { return &g.state }
+func (g *treadmill) Input(rooms.Room, rooms.Member, []byte) error { return nil }
+func (g *treadmill) Recovered(rooms.Room, time.Duration)          { g.state.Stopped = true }
 
 func (g *treadmill) Command(rooms.Room, []byte) ([]byte, error) {
 	return fmt.Append(nil, g.state.Ticks), nil
@@ -38,7 +40,7 @@ func TestScriptedRecoveredFollowsTheLastTickThatWasSeen(t *testing.T) {
 	runScript(t, 2, func(s *script) {
 		const room = "treadmill/a"
 		s.serve(rooms.Kind{
-			Name: "treadmill", Durability: rooms.Checkpoint(5 * time.Second), New: func() rooms.Handler { return new(treadmill) },
+			Name: "treadmill", Durability: rooms.Checkpoint(5 * time.Second), New: func() rooms.Handler { return new(treadmill) }, Routes: treadmillRoutes,
 		})
 		var last atomic.Value
 		tab, err := s.newPlayer("runner").open(room, nil, nil, func(_ *client.Room, e client.Event) {

@@ -54,7 +54,7 @@ type seats struct {
 func newSeats(s *simulation, _ random) workload {
 	w := &seats{s: s, given: map[string]map[string]bool{}}
 	w.kind = rooms.Kind{
-		Name: "cabin", New: func() rooms.Handler { return &cabin{w: w} }, MaxMembers: 2, MaxSpectators: 1,
+		Name: "cabin", New: func() rooms.Handler { return &cabin{w: w} }, Routes: []rooms.Route{rooms.OnJoin((*cabin).Join)}, MaxMembers: 2, MaxSpectators: 1,
 		Durability: rooms.Journal(), Grace: longGrace,
 	}
 	return w

@@ -84,7 +84,7 @@ func newSpectators(s *simulation, r random) workload {
 		Name: "show", New: func() rooms.Handler { return &show{w: w} }, TickRate: 2, Grace: longGrace, MaxMembers: 1,
 		MaxSpectators: 100, SpectatorDelay: pick(r, []time.Duration{0, time.Second, 8 * time.Second}), SpectatorReach: math.Inf(1),
 		Durability: pick(r, []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()}), EmptyAfter: time.Hour,
-		Routes: []rooms.Route{rooms.OnSpectate(func(*show, rooms.Room, rooms.Member, []byte) error { return nil })},
+		Routes: []rooms.Route{rooms.OnSpectate(func(*show, rooms.Room, rooms.Member, []byte) error { return nil }), rooms.OnCommand((*show).Command), rooms.OnJoin((*show).Join)},
 	}
 	return w
 }

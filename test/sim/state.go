@@ -30,7 +30,7 @@ func newSharedState(s *simulation, r random) workload {
 	noise, tickTime := pick(r, []int{0, 0, muchNoise}), pick(r, []time.Duration{0, 100 * time.Millisecond})
 	blinks, ledger := r.oneIn(4), pick(r, []int{1, 4096})
 	return &sharedState{s, rooms.Kind{
-		Name: "table", New: func() rooms.Handler { return newTable(s, noise, ledger, tickTime, blinks) }, TickRate: 5, Grace: longGrace,
+		Name: "table", New: func() rooms.Handler { return newTable(s, noise, ledger, tickTime, blinks) }, Routes: tableRoutes, TickRate: 5, Grace: longGrace,
 		Durability: pick(r, []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()}),
 	}}
 }

@@ -86,6 +86,8 @@ type table struct {
 	blinks   bool                                      `cbor:"-"` // at some steps Shared fails, and members keep the state before
 }
 
+var tableRoutes = []rooms.Route{rooms.OnJoin((*table).Join), rooms.OnInput((*table).Input), rooms.OnCommand((*table).Command)}
+
 func newTable(s *simulation, noise, ledger int, tickTime time.Duration, blinks bool) *table {
 	t := &table{failf: s.failf, tickTime: tickTime, blinks: blinks}
 	t.state.View = tableView{
@@ -181,7 +183,7 @@ func (t *table) Join(_ rooms.Room, m rooms.Member, _ []byte) error {
 
 func (t *table) Leave(_ rooms.Room, m rooms.Member, _ rooms.Reason) { delete(t.state.Users, m.ID()) }
 
-func (t *table) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (t *table) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	t.change(r)
 	switch string(data) {
 	case "kick":
@@ -193,6 +195,7 @@ func (t *table) Input(r rooms.Room, m rooms.Member, data []byte) {
 			r.All().Send(mustJSON(t.state.View.Step))
 		}
 	}
+	return nil
 }
 
 func (t *table) Command(_ rooms.Room, data []byte) ([]byte, error) {

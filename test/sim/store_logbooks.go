@@ -23,7 +23,7 @@ import (
 type logbooks struct{ s *simulation }
 
 func (logbooks) kinds(*process) []rooms.Kind {
-	return []rooms.Kind{{Name: "logbook", New: func() rooms.Handler { return &register{} }, Durability: rooms.Journal(), Grace: longGrace}}
+	return []rooms.Kind{{Name: "logbook", New: func() rooms.Handler { return &register{} }, Routes: registerRoutes, Durability: rooms.Journal(), Grace: longGrace}}
 }
 
 func (logbooks) run(context.Context, random) {}

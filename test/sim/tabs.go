@@ -14,10 +14,13 @@ import (
 // desk is a room that answers each request with its last input.
 type desk struct{ last string }
 
+var deskRoutes = []rooms.Route{rooms.OnJoin((*desk).Join), rooms.OnInput((*desk).Input), rooms.OnRequest((*desk).Request)}
+
 func (d *desk) State() any { return &d.last }
 
-func (d *desk) Input(_ rooms.Room, _ rooms.Member, data []byte) {
+func (d *desk) Input(_ rooms.Room, _ rooms.Member, data []byte) error {
 	d.last = string(data)
+	return nil
 }
 
 func (d *desk) Request(rooms.Room, rooms.Member, []byte) ([]byte, error) {
@@ -39,7 +42,7 @@ const deskRoom = "desk/d1"
 
 func newTabs(s *simulation, r random) workload {
 	return &tabs{s: s, kind: rooms.Kind{
-		Name: "desk", New: func() rooms.Handler { return &desk{} }, Grace: longGrace,
+		Name: "desk", New: func() rooms.Handler { return &desk{} }, Routes: deskRoutes, Grace: longGrace,
 		Durability: pick(r, []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()}),
 	}}
 }

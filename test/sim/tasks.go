@@ -54,7 +54,7 @@ func (j *job) Done(_ rooms.Room, t rooms.Task, _ []byte, _ *rooms.TaskError) {
 }
 
 func (*job) Join(rooms.Room, rooms.Member, []byte) error  { return nil }
-func (*job) Input(rooms.Room, rooms.Member, []byte)       {}
+func (*job) Input(rooms.Room, rooms.Member, []byte) error { return nil }
 func (*job) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
 
 // tasks has rooms post to a service that counts keys, and then stay, unload or close. Every confirmed task must reach
@@ -85,6 +85,7 @@ func newTasks(s *simulation, _ random) workload {
 func (w *tasks) kinds(p *process) []rooms.Kind {
 	k := rooms.Kind{
 		Name: "job", New: w.newJob, EmptyAfter: 300 * time.Millisecond,
+		Routes: []rooms.Route{rooms.OnJoin((*job).Join), rooms.OnInput((*job).Input), rooms.OnCommand((*job).Command)},
 		Tasks: map[string]rooms.TaskFunc{"report": func(ctx context.Context, t rooms.Task) ([]byte, error) {
 			if string(t.Payload) == hangs && t.Again {
 				<-ctx.Done()

@@ -30,6 +30,8 @@ type chain struct {
 	ticked func(room string) `cbor:"-"`
 }
 
+var chainRoutes = []rooms.Route{rooms.OnJoin((*chain).Join), rooms.OnInput((*chain).Input)}
+
 func (c *chain) State() any { return &c.hash }
 
 func (c *chain) Start(r rooms.Room, why rooms.Start) {
@@ -51,10 +53,11 @@ func (c *chain) Tick(r rooms.Room, _ time.Duration) {
 	c.add(r, "tick")
 }
 
-func (c *chain) Input(r rooms.Room, _ rooms.Member, data []byte) {
+func (c *chain) Input(r rooms.Room, _ rooms.Member, data []byte) error {
 	c.add(r, "input")
 	safe := mustJSON(chainLink{Safe: string(data)})
 	r.Durable(func() { r.All().Send(safe) })
+	return nil
 }
 
 func (c *chain) Dropped(r rooms.Room, _ rooms.Member) { c.add(r, "dropped") }
@@ -86,7 +89,7 @@ func (w *ticks) kinds(p *process) []rooms.Kind {
 		New: func() rooms.Handler {
 			c := &roomCopy{process: p}
 			return &chain{ticked: func(room string) { w.ticked(room, c) }}
-		},
+		}, Routes: chainRoutes,
 		Tasks: map[string]rooms.TaskFunc{"fail": func(context.Context, rooms.Task) ([]byte, error) {
 			return nil, errors.New("not yet")
 		}},

@@ -50,13 +50,13 @@ func (w *ticks) meleeKind() rooms.Kind {
 			m := &melee{s: w.s}
 			m.state.Blows = map[string]int{}
 			return m
-		},
+		}, Routes: []rooms.Route{rooms.OnInput((*melee).Input)},
 	}
 }
 
 func (m *melee) State() any { return &m.state }
 
-func (m *melee) Input(_ rooms.Room, _ rooms.Member, data []byte) {
+func (m *melee) Input(_ rooms.Room, _ rooms.Member, data []byte) error {
 	var b meleeBlow
 	if err := json.Unmarshal(data, &b); err != nil || b.N != m.state.Blows[b.Player]+1 {
 		m.s.failf(meleeRoom, "got %s after input %d", data, m.state.Blows[b.Player])
@@ -65,6 +65,7 @@ func (m *melee) Input(_ rooms.Room, _ rooms.Member, data []byte) {
 	if now := time.Now(); !now.Equal(m.lastStep) {
 		m.steps, m.lastStep = m.steps+1, now
 	}
+	return nil
 }
 
 func (m *melee) Tick(r rooms.Room, _ time.Duration) {

@@ -19,8 +19,9 @@ type paced struct {
 
 func (p *paced) State() any { return &p.inputs }
 
-func (p *paced) Input(_ rooms.Room, _ rooms.Member, data []byte) {
+func (p *paced) Input(_ rooms.Room, _ rooms.Member, data []byte) error {
 	p.inputs = append(p.inputs, data...)
+	return nil
 }
 
 func (p *paced) Tick(r rooms.Room, _ time.Duration) {
@@ -31,7 +32,7 @@ func (p *paced) Tick(r rooms.Room, _ time.Duration) {
 }
 
 func (w *ticks) pacedKind() rooms.Kind {
-	return rooms.Kind{Name: "paced", Grace: longGrace, EmptyAfter: 5 * time.Second, New: func() rooms.Handler { return new(paced) }}
+	return rooms.Kind{Name: "paced", Grace: longGrace, EmptyAfter: 5 * time.Second, New: func() rooms.Handler { return new(paced) }, Routes: []rooms.Route{rooms.OnInput((*paced).Input)}}
 }
 
 // oneTick is the longest round trip of an input that makes the next tick of a paced room.

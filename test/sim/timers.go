@@ -20,6 +20,8 @@ type timer struct {
 // clock is a room that sets a timer for each command "NAME MILLISECONDS". Any other command lists the timers.
 type clock struct{ timers map[string]*timer }
 
+var clockRoutes = []rooms.Route{rooms.OnJoin((*clock).Join), rooms.OnInput((*clock).Input), rooms.OnCommand((*clock).Command)}
+
 func (c *clock) State() any { return &c.timers }
 
 func (c *clock) Command(r rooms.Room, data []byte) ([]byte, error) {
@@ -38,7 +40,7 @@ func (c *clock) Timer(r rooms.Room, name string) {
 }
 
 func (*clock) Join(rooms.Room, rooms.Member, []byte) error  { return nil }
-func (*clock) Input(rooms.Room, rooms.Member, []byte)       {}
+func (*clock) Input(rooms.Room, rooms.Member, []byte) error { return nil }
 func (*clock) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
 
 // timers checks that each confirmed timer fires once and not early, in rooms that stay loaded and in rooms that don't.
@@ -53,7 +55,7 @@ func newTimers(s *simulation, r random) workload {
 	w := &timers{s: s}
 	for i, d := range []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()} {
 		w.served = append(w.served, rooms.Kind{
-			Name: []string{"clock", "journaled-clock"}[i], New: func() rooms.Handler { return &clock{map[string]*timer{}} },
+			Name: []string{"clock", "journaled-clock"}[i], New: func() rooms.Handler { return &clock{map[string]*timer{}} }, Routes: clockRoutes,
 			Durability: d, EmptyAfter: pick(r, []time.Duration{time.Second, time.Hour}),
 		})
 	}

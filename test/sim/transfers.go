@@ -12,7 +12,6 @@ import (
 
 	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -38,6 +37,7 @@ func (w *transfers) kinds(*process) []rooms.Kind {
 		k.TickRate = 20 // so that the budget spaces its checkpoints
 	}
 	k.New = func() rooms.Handler { return &zone{zoneView{Bag: rooms.Own[bag]{}}, w.tickTime} }
+	k.Routes = []rooms.Route{rooms.OnJoin((*zone).Join), rooms.OnInput((*zone).Input), rooms.OnRequest((*zone).Request), rooms.OnCommand((*zone).Command)}
 	journaled := k
 	k.Durability = rooms.Checkpoint(time.Second)
 	journaled.Name, journaled.Durability = "journaled-zone", rooms.Journal()
@@ -45,7 +45,8 @@ func (w *transfers) kinds(*process) []rooms.Kind {
 	match.Name = matchKind
 	porch := match
 	porch.Name, porch.Grace, porch.TickRate = porchKind, porchGrace, 0
-	porch.New = func() rooms.Handler { return porchRoom{k.New().(methods.Handler)} }
+	porch.New = func() rooms.Handler { return porchRoom{k.New().(visitedZone)} }
+	porch.Routes = []rooms.Route{rooms.OnJoin(porchRoom.Join), rooms.OnInput(porchRoom.Input)}
 	return []rooms.Kind{k, journaled, match, porch}
 }
 

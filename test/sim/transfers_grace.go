@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/client"
-	"github.com/limpet-games/limpet/test/support/methods"
+	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -19,7 +19,14 @@ const (
 
 // porchRoom is a zone that keeps and shares no state.
 type porchRoom struct {
-	methods.Handler `cbor:"-"`
+	visitedZone `cbor:"-"`
+}
+
+// visitedZone is a zone without its ticks and its state.
+type visitedZone interface {
+	rooms.Handler
+	Join(rooms.Room, rooms.Member, []byte) error
+	Input(rooms.Room, rooms.Member, []byte) error
 }
 
 func (porchRoom) State() any { return new(struct{}) }

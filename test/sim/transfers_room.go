@@ -72,10 +72,11 @@ func (z *zone) Join(_ rooms.Room, m rooms.Member, data []byte) error {
 	return nil
 }
 
-func (z *zone) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (z *zone) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	if _, err := z.Request(r, m, data); err != nil {
 		panic(err)
 	}
+	return nil
 }
 
 func (z *zone) Request(r rooms.Room, m rooms.Member, data []byte) ([]byte, error) {

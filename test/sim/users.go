@@ -40,6 +40,8 @@ type home struct {
 	state struct{ Latest, Visits int }
 }
 
+var homeRoutes = []rooms.Route{rooms.OnJoin((*home).Join), rooms.OnRequest((*home).Request), rooms.OnMessage((*home).Receive)}
+
 func (h *home) State() any { return &h.state }
 
 func (h *home) Start(r rooms.Room, _ rooms.Start) {
@@ -64,7 +66,7 @@ func (h *home) Request(_ rooms.Room, _ rooms.Member, data []byte) ([]byte, error
 	return mustJSON(h.state.Visits), err
 }
 
-func (*home) Receive(rooms.Room, rooms.Message) ([]byte, error) { return nil, nil }
+func (*home) Receive(rooms.Room, string, []byte) ([]byte, error) { return nil, nil }
 
 // yard leads a member to the room of the user that its input names. For a command, it sends that room a message.
 type yard struct {
@@ -73,12 +75,15 @@ type yard struct {
 	state struct{ Sent int }
 }
 
+var yardRoutes = []rooms.Route{rooms.OnInput((*yard).Input), rooms.OnReply((*yard).Reply), rooms.OnCommand((*yard).Command)}
+
 func (y *yard) State() any { return &y.state }
 
-func (y *yard) Input(r rooms.Room, m rooms.Member, user []byte) {
+func (y *yard) Input(r rooms.Room, m rooms.Member, user []byte) error {
 	if _, err := methods.Lead(r, rooms.To{Kind: homeKind, Name: homeOf(string(user)).Name()}, m); err != nil {
 		y.s.failf(yardKind, "%v", err)
 	}
+	return nil
 }
 
 func (y *yard) Command(r rooms.Room, user []byte) ([]byte, error) {
@@ -86,9 +91,9 @@ func (y *yard) Command(r rooms.Room, user []byte) ([]byte, error) {
 	return nil, rooms.Send(r, string(homeOf(string(user))), []byte("hello"))
 }
 
-func (y *yard) Reply(_ rooms.Room, sent rooms.Message, _ []byte, err error) {
+func (y *yard) Reply(_ rooms.Room, to string, _ []byte, _ []byte, err error) {
 	if !errors.Is(err, rooms.ErrNoRoom) {
-		y.s.failf(sent.To, "a message to this missing room had the outcome %v", err)
+		y.s.failf(to, "a message to this missing room had the outcome %v", err)
 	}
 }
 
@@ -96,9 +101,9 @@ func homeOf(user string) wire.RoomID { return wire.RoomID(rooms.UserRoom(homeKin
 
 func (w *userRooms) kinds(*process) []rooms.Kind {
 	return []rooms.Kind{
-		{Name: homeKind, New: func() rooms.Handler { return &home{s: w.s} }, PerUser: true, Durability: w.durability,
+		{Name: homeKind, New: func() rooms.Handler { return &home{s: w.s} }, Routes: homeRoutes, PerUser: true, Durability: w.durability,
 			Grace: longGrace, EmptyAfter: time.Second, MaxMembers: 1000},
-		{Name: yardKind, New: func() rooms.Handler { return &yard{s: w.s} }, Grace: longGrace, MaxMembers: 1000},
+		{Name: yardKind, New: func() rooms.Handler { return &yard{s: w.s} }, Routes: yardRoutes, Grace: longGrace, MaxMembers: 1000},
 	}
 }
 

@@ -74,7 +74,7 @@ func (w *versions) kinds(p *process) []rooms.Kind {
 	w.running[p] = version
 	k := rooms.Kind{Name: "strongbox", StateVersion: version, EmptyAfter: w.emptyAfter, New: func() rooms.Handler {
 		return &strongbox{version: version, upgraded: func() { w.s.count("states upgraded", 1) }}
-	}}
+	}, Routes: []rooms.Route{rooms.OnCommand((*strongbox).Command)}}
 	journaled := k
 	k.Durability = rooms.Checkpoint(time.Second)
 	journaled.Name = "journaled-strongbox"

@@ -15,14 +15,14 @@ type pot struct {
 
 func (p *pot) State() any { return &p.state }
 
-func (p *pot) Receive(r rooms.Room, msg rooms.Message) ([]byte, error) {
-	m := decode(msg.Data)
+func (p *pot) Receive(r rooms.Room, from string, data []byte) ([]byte, error) {
+	m := decode(data)
 	if m.isDeferred() && m.n%2 == 0 { // it fails when the pot closes
 		rooms.Defer(r)
 		return nil, nil
 	}
 	if m.verb = strings.TrimSuffix(m.verb, "-later"); m.verb != refuse {
-		p.state.Coins, p.state.Heir = p.state.Coins+m.coins, msg.From
+		p.state.Coins, p.state.Heir = p.state.Coins+m.coins, from
 	}
 	if m.verb == poison {
 		panic("poisoned payment")

@@ -117,20 +117,20 @@ func (p *purse) pay(r rooms.Room, to string, what Pending) bool {
 	return true
 }
 
-func (p *purse) Receive(r rooms.Room, msg rooms.Message) ([]byte, error) {
-	m := decode(msg.Data)
+func (p *purse) Receive(r rooms.Room, from string, data []byte) ([]byte, error) {
+	m := decode(data)
 	if m.verb == gift {
 		p.state.Coins += m.coins
 		return nil, nil
 	}
-	in := p.state.In[msg.From]
+	in := p.state.In[from]
 	if m.n != in.Last+1 {
-		p.problem("got payment %d of %s after %d", m.n, msg.From, in.Last)
+		p.problem("got payment %d of %s after %d", m.n, from, in.Last)
 	}
 	if in.Last = m.n; !strings.HasPrefix(m.verb, refuse) {
 		in.Coins, p.state.Coins = in.Coins+m.coins, p.state.Coins+m.coins
 	}
-	p.state.In[msg.From] = in
+	p.state.In[from] = in
 	return respond(r, m)
 }
 
@@ -169,9 +169,9 @@ func (p *purse) Timer(r rooms.Room, name string) {
 	}
 }
 
-func (p *purse) Reply(r rooms.Room, sent rooms.Message, reply []byte, err error) {
-	s, m := &p.state, decode(sent.Data)
-	key, out := fmt.Sprint(sent.To, " ", m.n), s.Out[sent.To]
+func (p *purse) Reply(r rooms.Room, to string, payload []byte, reply []byte, err error) {
+	s, m := &p.state, decode(payload)
+	key, out := fmt.Sprint(to, " ", m.n), s.Out[to]
 	pending, waits := s.Pending[key]
 	if delete(s.Pending, key); !waits {
 		p.problem("got a second outcome of %s", key)
@@ -187,8 +187,8 @@ func (p *purse) Reply(r rooms.Room, sent rooms.Message, reply []byte, err error)
 	} else {
 		out.Coins += m.coins
 	}
-	s.Out[sent.To] = out
-	if !isExpected(sent.To, m, reply, err) {
+	s.Out[to] = out
+	if !isExpected(to, m, reply, err) {
 		p.problem("the outcome of %s (%s) is %q, %v", key, m.verb, reply, err)
 	}
 	if pending.Request != "" {

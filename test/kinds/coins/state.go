@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // Initial is the number of coins in a new purse.
@@ -17,18 +16,34 @@ var (
 	PotKinds = []string{"pot", "journaled-pot", "vault", "volatile-pot"}
 )
 
+// anyPurse is a purse with or without ticks.
+type anyPurse interface {
+	rooms.Handler
+	Request(rooms.Room, rooms.Member, []byte) ([]byte, error)
+	Receive(rooms.Room, string, []byte) ([]byte, error)
+	Reply(rooms.Room, string, []byte, []byte, error)
+	Command(rooms.Room, []byte) ([]byte, error)
+}
+
+var (
+	purseRoutes = []rooms.Route{
+		rooms.OnRequest(anyPurse.Request), rooms.OnMessage(anyPurse.Receive), rooms.OnReply(anyPurse.Reply), rooms.OnCommand(anyPurse.Command),
+	}
+	potRoutes = []rooms.Route{rooms.OnMessage((*pot).Receive), rooms.OnCommand((*pot).Command)}
+)
+
 // KindsWith returns all kinds, with the given handlers. Empty rooms unload after the given time.
 func KindsWith(emptyAfter time.Duration, purses, tickingPurses, pots func() rooms.Handler) []rooms.Kind {
 	kinds := []rooms.Kind{
-		methods.Routed(rooms.Kind{Name: "purse", New: purses, Durability: rooms.Checkpoint(time.Second)}),
-		methods.Routed(rooms.Kind{Name: "journaled-purse", New: purses}),
-		methods.Routed(rooms.Kind{Name: "slow-purse", New: purses, Durability: rooms.Checkpoint(time.Minute)}),
-		methods.Routed(rooms.Kind{Name: "degrading-purse", New: purses, Durability: rooms.Journal().Degrading()}),
-		methods.Routed(rooms.Kind{Name: "ticking-purse", New: tickingPurses, Durability: rooms.Journal(), TickRate: 4}),
-		methods.Routed(rooms.Kind{Name: "pot", New: pots, Durability: rooms.Checkpoint(time.Second)}),
-		methods.Routed(rooms.Kind{Name: "journaled-pot", New: pots}),
-		methods.Routed(rooms.Kind{Name: "vault", New: pots, Durability: rooms.Checkpoint(time.Second)}),
-		methods.Routed(rooms.Kind{Name: "volatile-pot", New: pots, Durability: rooms.None()}),
+		{Name: "purse", New: purses, Routes: purseRoutes, Durability: rooms.Checkpoint(time.Second)},
+		{Name: "journaled-purse", New: purses, Routes: purseRoutes},
+		{Name: "slow-purse", New: purses, Routes: purseRoutes, Durability: rooms.Checkpoint(time.Minute)},
+		{Name: "degrading-purse", New: purses, Routes: purseRoutes, Durability: rooms.Journal().Degrading()},
+		{Name: "ticking-purse", New: tickingPurses, Routes: purseRoutes, Durability: rooms.Journal(), TickRate: 4},
+		{Name: "pot", New: pots, Routes: potRoutes, Durability: rooms.Checkpoint(time.Second)},
+		{Name: "journaled-pot", New: pots, Routes: potRoutes},
+		{Name: "vault", New: pots, Routes: potRoutes, Durability: rooms.Checkpoint(time.Second)},
+		{Name: "volatile-pot", New: pots, Routes: potRoutes, Durability: rooms.None()},
 	}
 	for i := range kinds {
 		kinds[i].EmptyAfter, kinds[i].CreatedBy = emptyAfter, rooms.Clients|rooms.Rooms

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // Inputs that break something. All others are counted, and the count is told.
@@ -20,13 +19,15 @@ const (
 
 // Kind makes rooms that break.
 func Kind(name string) rooms.Kind {
-	return methods.Routed(rooms.Kind{Name: name, New: func() rooms.Handler { return &faulty{} }, Durability: rooms.Checkpoint(100 * time.Millisecond)})
+	return rooms.Kind{Name: name, New: func() rooms.Handler { return &faulty{} }, Routes: faultyRoutes, Durability: rooms.Checkpoint(100 * time.Millisecond)}
 }
 
 type faulty struct {
 	state struct{ Count int }
 	kept  [][]byte `cbor:"-"`
 }
+
+var faultyRoutes = []rooms.Route{rooms.OnJoin((*faulty).Join), rooms.OnInput((*faulty).Input)}
 
 func (f *faulty) State() any { return &f.state }
 
@@ -36,7 +37,7 @@ func (f *faulty) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
 
 func (f *faulty) Sync(_ rooms.Room, m rooms.Member) { m.Send(f.count()) }
 
-func (f *faulty) Input(r rooms.Room, _ rooms.Member, data []byte) {
+func (f *faulty) Input(r rooms.Room, _ rooms.Member, data []byte) error {
 	switch string(data) {
 	case Loop:
 		for n := 0; ; n++ {
@@ -59,6 +60,7 @@ func (f *faulty) Input(r rooms.Room, _ rooms.Member, data []byte) {
 		f.state.Count++
 		r.All().Send(f.count())
 	}
+	return nil
 }
 
 func (f *faulty) count() []byte { return []byte(strconv.Itoa(f.state.Count)) }

@@ -13,7 +13,7 @@ const Go = "go"
 
 // Kind is both the lobby and the match.
 func Kind() rooms.Kind {
-	return methods.Routed(rooms.Kind{Name: "hall", New: func() rooms.Handler { return &hall{} }, Durability: rooms.Checkpoint(100 * time.Millisecond)})
+	return rooms.Kind{Name: "hall", New: func() rooms.Handler { return &hall{} }, Routes: hallRoutes, Durability: rooms.Checkpoint(100 * time.Millisecond)}
 }
 
 // State is what a member sees: how it came, its data, and how many are here.
@@ -23,6 +23,8 @@ type State struct {
 }
 
 type hall struct{ state State }
+
+var hallRoutes = []rooms.Route{rooms.OnJoin((*hall).Join), rooms.OnInput((*hall).Input)}
 
 func (h *hall) State() any         { return &h.state }
 func (h *hall) Shared() rooms.View { return &h.state }
@@ -38,9 +40,9 @@ func (h *hall) Join(r rooms.Room, m rooms.Member, data []byte) error {
 
 func (h *hall) Leave(r rooms.Room, m rooms.Member, _ rooms.Reason) { h.state.Here = r.Len() }
 
-func (h *hall) Input(r rooms.Room, _ rooms.Member, data []byte) {
+func (h *hall) Input(r rooms.Room, _ rooms.Member, data []byte) error {
 	if string(data) != Go {
-		return
+		return nil
 	}
 	var all []rooms.Member
 	for m := range r.Members {
@@ -50,4 +52,5 @@ func (h *hall) Input(r rooms.Room, _ rooms.Member, data []byte) {
 	if _, err := methods.Lead(r, rooms.To{Kind: "hall", Join: team}, all...); err != nil {
 		r.Log().Error("members are not led on", "err", err)
 	}
+	return nil
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // Turn is the input that starts a glass of Length. RunOut is what members are told at
@@ -19,10 +18,12 @@ const (
 
 // Kind makes hourglasses.
 func Kind() rooms.Kind {
-	return methods.Routed(rooms.Kind{Name: "hourglass", New: func() rooms.Handler { return &glass{} }, Durability: rooms.Checkpoint(100 * time.Millisecond)})
+	return rooms.Kind{Name: "hourglass", New: func() rooms.Handler { return &glass{} }, Routes: glassRoutes, Durability: rooms.Checkpoint(100 * time.Millisecond)}
 }
 
 type glass struct{ state struct{ Turns int } }
+
+var glassRoutes = []rooms.Route{rooms.OnJoin((*glass).Join), rooms.OnInput((*glass).Input)}
 
 func (g *glass) State() any { return &g.state }
 
@@ -30,12 +31,13 @@ func (g *glass) Join(rooms.Room, rooms.Member, []byte) error { return nil }
 
 func (g *glass) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
 
-func (g *glass) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (g *glass) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	if string(data) == Turn {
 		g.state.Turns++
 		r.SetTimer("glass", Length)
 	}
 	m.Send([]byte(strconv.FormatInt(r.Now().UnixMilli(), 10)))
+	return nil
 }
 
 func (g *glass) Timer(r rooms.Room, _ string) { r.All().Send([]byte(RunOut)) }

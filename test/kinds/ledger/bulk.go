@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // BulkBytes is the state of a room of BulkKind, which does not compress.
@@ -12,10 +11,12 @@ const BulkBytes = 256 << 10
 
 // BulkKind makes rooms that hold many bytes and do nothing.
 func BulkKind(name string) rooms.Kind {
-	return methods.Routed(rooms.Kind{Name: name, New: func() rooms.Handler { return &bulk{} }, Durability: rooms.Checkpoint(time.Second), Grace: 10 * time.Minute, EmptyAfter: time.Hour})
+	return rooms.Kind{Name: name, New: func() rooms.Handler { return &bulk{} }, Routes: bulkRoutes, Durability: rooms.Checkpoint(time.Second), Grace: 10 * time.Minute, EmptyAfter: time.Hour}
 }
 
 type bulk struct{ state struct{ Bytes []byte } }
+
+var bulkRoutes = []rooms.Route{rooms.OnJoin((*bulk).Join), rooms.OnInput((*bulk).Input)}
 
 func (b *bulk) State() any { return &b.state }
 
@@ -31,6 +32,6 @@ func (b *bulk) Start(r rooms.Room, why rooms.Start) {
 
 func (b *bulk) Join(rooms.Room, rooms.Member, []byte) error { return nil }
 
-func (b *bulk) Input(rooms.Room, rooms.Member, []byte) {}
+func (b *bulk) Input(rooms.Room, rooms.Member, []byte) error { return nil }
 
 func (b *bulk) Leave(rooms.Room, rooms.Member, rooms.Reason) {}

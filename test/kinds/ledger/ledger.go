@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // Input is a client's message: its own name and count, apart from the
@@ -57,13 +56,13 @@ const TickRate = 10
 
 // Kind makes ledger rooms with a checkpoint every interval.
 func Kind(name string, interval time.Duration) rooms.Kind {
-	return methods.Routed(rooms.Kind{
-		Name:       name,
-		New:        func() rooms.Handler { return &ledger{book: &Book{Applied: map[string]Spans{}}} },
+	return rooms.Kind{
+		Name: name,
+		New:  func() rooms.Handler { return &ledger{book: &Book{Applied: map[string]Spans{}}} }, Routes: ledgerRoutes,
 		TickRate:   TickRate,
 		MaxMembers: 2000,
 		Durability: rooms.Checkpoint(interval),
-	})
+	}
 }
 
 // JournalKind makes ledger rooms that never go back.
@@ -89,6 +88,16 @@ func FleetingKind(name string) rooms.Kind {
 
 type ledger struct{ book *Book }
 
+// anyLedger is a ledger, or a handler that is built on one.
+type anyLedger interface {
+	rooms.Handler
+	Join(rooms.Room, rooms.Member, []byte) error
+	Input(rooms.Room, rooms.Member, []byte) error
+	Request(rooms.Room, rooms.Member, []byte) ([]byte, error)
+}
+
+var ledgerRoutes = []rooms.Route{rooms.OnJoin(anyLedger.Join), rooms.OnInput(anyLedger.Input), rooms.OnRequest(anyLedger.Request)}
+
 func (l *ledger) State() any { return l.book }
 
 func (l *ledger) Join(rooms.Room, rooms.Member, []byte) error { return nil }
@@ -103,7 +112,10 @@ func (l *ledger) Sync(_ rooms.Room, m rooms.Member) {
 	}
 }
 
-func (l *ledger) Input(r rooms.Room, m rooms.Member, data []byte) { l.apply(r, data) }
+func (l *ledger) Input(r rooms.Room, m rooms.Member, data []byte) error {
+	l.apply(r, data)
+	return nil
+}
 
 // Request answers an input with its note.
 func (l *ledger) Request(r rooms.Room, m rooms.Member, data []byte) ([]byte, error) {

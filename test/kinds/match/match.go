@@ -6,7 +6,6 @@ import (
 	"os"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // ServiceVariable names the variable with the service's URL.
@@ -22,11 +21,13 @@ type Report struct {
 
 // Kind makes matches.
 func Kind(name string, d rooms.Durability) rooms.Kind {
-	return methods.Routed(rooms.Kind{Name: name, New: func() rooms.Handler { return &match{} }, Durability: d,
-		Tasks: map[string]rooms.TaskFunc{"report": rooms.Post(os.Getenv(ServiceVariable), nil)}})
+	return rooms.Kind{Name: name, New: func() rooms.Handler { return &match{} }, Routes: matchRoutes, Durability: d,
+		Tasks: map[string]rooms.TaskFunc{"report": rooms.Post(os.Getenv(ServiceVariable), nil)}}
 }
 
 type match struct{ state state }
+
+var matchRoutes = []rooms.Route{rooms.OnJoin((*match).Join), rooms.OnInput((*match).Input)}
 
 type state struct{ Played, Reports, Taken int }
 
@@ -39,11 +40,11 @@ func (m *match) Join(rooms.Room, rooms.Member, []byte) error { return nil }
 func (m *match) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
 
 // Input counts what was played. Every third time is reported, and "end" ends the match.
-func (m *match) Input(r rooms.Room, _ rooms.Member, data []byte) {
+func (m *match) Input(r rooms.Room, _ rooms.Member, data []byte) error {
 	m.state.Played++
 	over := string(data) == "end"
 	if m.state.Played%3 != 0 && !over {
-		return
+		return nil
 	}
 	m.state.Reports++
 	report, _ := json.Marshal(Report{r.Kind() + "/" + r.Name(), m.state.Played, m.state.Reports, over}) // plain data
@@ -53,6 +54,7 @@ func (m *match) Input(r rooms.Room, _ rooms.Member, data []byte) {
 	if over {
 		r.Close("the match is over")
 	}
+	return nil
 }
 
 func (m *match) Done(_ rooms.Room, _ rooms.Task, _ []byte, failed *rooms.TaskError) {

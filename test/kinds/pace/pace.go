@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // Inputs that a room knows.
@@ -25,7 +24,7 @@ const TickRate = 20
 
 // Kind makes rooms with a hundred moving things.
 func Kind(name string, d rooms.Durability) rooms.Kind {
-	return methods.Routed(rooms.Kind{Name: name, New: func() rooms.Handler { return &pace{} }, TickRate: TickRate, Durability: d})
+	return rooms.Kind{Name: name, New: func() rooms.Handler { return &pace{} }, Routes: paceRoutes, TickRate: TickRate, Durability: d}
 }
 
 type thing struct {
@@ -40,6 +39,8 @@ type pace struct {
 	at    []time.Duration `cbor:"-"` // when each came, less when an even clock would have had it
 	began time.Time       `cbor:"-"`
 }
+
+var paceRoutes = []rooms.Route{rooms.OnJoin((*pace).Join), rooms.OnInput((*pace).Input)}
 
 func (p *pace) State() any { return &p.state }
 
@@ -68,7 +69,7 @@ func (p *pace) Tick(_ rooms.Room, dt time.Duration) {
 	}
 }
 
-func (p *pace) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (p *pace) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	switch string(data) {
 	case Begin:
 		p.began, p.ticks, p.at = time.Now(), 0, nil
@@ -78,6 +79,7 @@ func (p *pace) Input(r rooms.Room, m rooms.Member, data []byte) {
 		}
 		r.Close("measured")
 	}
+	return nil
 }
 
 func (p *pace) report() Report {

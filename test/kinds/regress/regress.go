@@ -12,7 +12,6 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/test/kinds/ledger"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // Fault is what is wrong with a build, and also its name.
@@ -70,15 +69,17 @@ func Kind(f Fault) rooms.Kind {
 	k.TickRate = 20
 	b, healthy := &build{fault: f, began: time.Now()}, k.New
 	k.New = func() rooms.Handler { return room{healthy().(handler), b} }
-	return methods.Routed(k)
+	return k
 }
 
 // handler is what a ledger implements.
 type handler interface {
-	methods.Handler
+	rooms.Handler
 	rooms.Ticker
 	State() any
 	Sync(rooms.Room, rooms.Member)
+	Join(rooms.Room, rooms.Member, []byte) error
+	Input(rooms.Room, rooms.Member, []byte) error
 	Request(rooms.Room, rooms.Member, []byte) ([]byte, error)
 }
 

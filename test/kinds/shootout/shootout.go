@@ -11,7 +11,6 @@ import (
 
 	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -32,9 +31,9 @@ const (
 
 // Kinds returns the game with checkpoints, and with a journal.
 func Kinds() []rooms.Kind {
-	k := methods.Routed(rooms.Kind{Name: "duel", TickRate: tickRate, New: func() rooms.Handler {
+	k := rooms.Kind{Name: "duel", TickRate: tickRate, New: func() rooms.Handler {
 		return &game{state: state{Firing: map[string]bool{}, Hits: map[string]int{}}}
-	}})
+	}, Routes: gameRoutes}
 	journaled := k
 	journaled.Name, journaled.Durability = "duel-journal", rooms.Journal()
 	return []rooms.Kind{k, journaled}
@@ -51,12 +50,15 @@ type game struct {
 	state state
 }
 
+var gameRoutes = []rooms.Route{rooms.OnInput((*game).Input), rooms.OnRequest((*game).Request)}
+
 func (g *game) State() any         { return &g.state }
 func (g *game) Shared() rooms.View { return &g.state }
 
 // Input takes a player's name, after "+" to press the trigger or "-" to release it.
-func (g *game) Input(_ rooms.Room, _ rooms.Member, in []byte) {
+func (g *game) Input(_ rooms.Room, _ rooms.Member, in []byte) error {
 	g.state.Firing[string(in[1:])] = in[0] == '+'
+	return nil
 }
 
 // Request returns the winner.

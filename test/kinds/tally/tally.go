@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // Bulk is an input after which the room shares other bytes, BulkBytes of them.
@@ -19,11 +18,13 @@ const (
 
 // Kind makes rooms that end soon after their last member has left.
 func Kind() rooms.Kind {
-	return methods.Routed(rooms.Kind{Name: "tally", New: func() rooms.Handler { return &tally{} },
-		Durability: rooms.Checkpoint(100 * time.Millisecond), EmptyAfter: 100 * time.Millisecond})
+	return rooms.Kind{Name: "tally", New: func() rooms.Handler { return &tally{} }, Routes: tallyRoutes,
+		Durability: rooms.Checkpoint(100 * time.Millisecond), EmptyAfter: 100 * time.Millisecond}
 }
 
 type tally struct{ state table }
+
+var tallyRoutes = []rooms.Route{rooms.OnJoin((*tally).Join), rooms.OnInput((*tally).Input)}
 
 // table is the room's state, and what members see of it.
 type table struct {
@@ -45,11 +46,12 @@ func (t *tally) Join(_ rooms.Room, m rooms.Member, _ []byte) error {
 
 func (t *tally) Leave(_ rooms.Room, m rooms.Member, _ rooms.Reason) { delete(t.state.Mine, m.ID()) }
 
-func (t *tally) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (t *tally) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	t.state.Count++
 	t.state.Mine[m.ID()]++
 	if string(data) == Bulk {
 		t.state.Bulk = bytes.Repeat([]byte{byte(t.state.Count)}, BulkBytes)
 	}
 	r.All().Send([]byte(strconv.Itoa(t.state.Count)))
+	return nil
 }

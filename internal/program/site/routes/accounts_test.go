@@ -26,7 +26,6 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/accounts"
 	"github.com/limpet-games/limpet/rooms/host"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -57,7 +56,7 @@ func (c *cluster) startAccounts(down *atomic.Bool) *node {
 		do()
 		return nil
 	})
-	kinds := append(accounts.Kinds(), methods.Routed(rooms.Kind{Name: "counter", New: func() rooms.Handler { return &counter{} }, Durability: rooms.None()}))
+	kinds := append(accounts.Kinds(), rooms.Kind{Name: "counter", New: func() rooms.Handler { return &counter{} }, Routes: counterRoutes, Durability: rooms.None()})
 	return c.start(func(_ string, flags []string, n network) (*daemon.Embedded, error) {
 		return roomd.Embed(append(flags, "--shared-memory", ""), n, store, zerolog.Nop(), all, kinds...)
 	})

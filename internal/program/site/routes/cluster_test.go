@@ -26,7 +26,6 @@ import (
 	"github.com/limpet-games/limpet/internal/program/site/routes"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/test/support/memstore"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/test/support/simnet"
 )
 
@@ -40,8 +39,10 @@ func (n network) Gossip(addr string) memberlist.Transport  { return n.Process.Go
 // counter is a room that counts its commands.
 type counter struct{ n int }
 
+var counterRoutes = []rooms.Route{rooms.OnJoin((*counter).Join), rooms.OnInput((*counter).Input), rooms.OnCommand((*counter).Command)}
+
 func (*counter) Join(rooms.Room, rooms.Member, []byte) error  { return nil }
-func (*counter) Input(rooms.Room, rooms.Member, []byte)       {}
+func (*counter) Input(rooms.Room, rooms.Member, []byte) error { return nil }
 func (*counter) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
 func (c *counter) Command(rooms.Room, []byte) ([]byte, error) {
 	c.n++
@@ -129,7 +130,7 @@ func (c *cluster) startHost(serves handlers) *node {
 	}
 	return c.start(func(_ string, flags []string, n network) (*daemon.Embedded, error) {
 		return roomd.Embed(append(flags, "--shared-memory", ""), n, c.store, zerolog.Nop(), all,
-			methods.Routed(rooms.Kind{Name: "counter", New: func() rooms.Handler { return &counter{} }, Durability: rooms.None()}))
+			rooms.Kind{Name: "counter", New: func() rooms.Handler { return &counter{} }, Routes: counterRoutes, Durability: rooms.None()})
 	})
 }
 

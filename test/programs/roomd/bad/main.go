@@ -7,13 +7,10 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/host"
 	"github.com/limpet-games/limpet/test/kinds/ledger"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // faulty is a ledger that does not start.
-type faulty struct {
-	methods.Handler `cbor:"-"`
-}
+type faulty struct{ rooms.Base }
 
 // Start fails.
 func (faulty) Start(rooms.Room, rooms.Start) { panic("a bad build") }
@@ -21,7 +18,7 @@ func (faulty) Start(rooms.Room, rooms.Start) { panic("a bad build") }
 func main() {
 	k := ledger.Kind("ledger", time.Second)
 	k.TickRate = 0 // faulty has no Tick
-	make_ := k.New
-	k.New = func() rooms.Handler { return faulty{make_().(methods.Handler)} }
-	host.Main(methods.Routed(k))
+	k.New = func() rooms.Handler { return faulty{} }
+	k.Routes = []rooms.Route{rooms.OnInput(func(faulty, rooms.Room, rooms.Member, []byte) error { return nil })}
+	host.Main(k)
 }
