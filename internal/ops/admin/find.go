@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/internal/base/sys/retry"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/dispatch"
 	"github.com/limpet-games/limpet/internal/ops/query"
@@ -65,6 +66,9 @@ func (s *server) hostOf(ctx context.Context, room string) (*directory.Node, api.
 	return n, found.Hosts, err
 }
 
+// startPatience is how long startedHost keeps asking for a room that the directory has located, and that no host runs.
+const startPatience = 2 * time.Second
+
 // startedHost finds the host of a room, and starts the room if it is only stored.
 func (s *server) startedHost(ctx context.Context, room string) (*directory.Node, error) {
 	n, _, err := s.hostOf(ctx, room)
@@ -72,7 +76,10 @@ func (s *server) startedHost(ctx context.Context, room string) (*directory.Node,
 		return n, err
 	}
 	find := directory.Request{Room: wire.RoomID(room), Mode: wire.ModeJoin}
-	for range 2 { // the first location may be that of an instance that has unloaded
+	// A location may be that of an instance that has unloaded, or that is unloading right now.
+	patience, cancel := context.WithTimeout(ctx, startPatience)
+	defer cancel()
+	for range (retry.Backoff{Initial: time.Millisecond, Max: 100 * time.Millisecond}).Attempts(patience) {
 		at, failed := s.Rooms.Resolve(ctx, find)
 		if failed != nil {
 			return nil, failed
