@@ -27,13 +27,13 @@ func checkHealth(l *health.Findings, m *manage.Host, maxRooms int) {
 	if !h.Health.Starved() {
 		checkStore(l, h.Health.Err())
 	}
-	if !h.Health.Leased() {
+	if !h.Health.Lease.Granted() {
 		l.Found(health.NoLease, "")
 	}
 	l.Wrong(health.ClaimsRejected, h.CheckClaims())
 	l.Wrong(health.RemindersRejected, h.CheckReminders())
 	l.Wrong(health.StoresDiffer, h.Health.CheckSplit())
-	l.Restored = h.Health.Restored()
+	l.Restored = h.Health.Loss.Restored()
 	if kinds := h.Supervisor.QuarantinedKinds(); len(kinds) > 0 {
 		l.Found(health.KindQuarantined, "kinds: "+strings.Join(kinds, ", "))
 	}

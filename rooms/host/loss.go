@@ -11,7 +11,7 @@ import (
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/program/roomd"
-	"github.com/limpet-games/limpet/rooms/internal/engine"
+	"github.com/limpet-games/limpet/rooms/internal/engine/lossguard"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 	"github.com/limpet-games/limpet/snapshot/storeloss"
@@ -32,7 +32,7 @@ func (s *settings) newestBackup(store snapshot.Store) func(context.Context) (sto
 
 // losses joins what the engine knows of lost writes with the rooms that the embedded store holds back itself.
 type losses struct {
-	health *engine.StoreHealth
+	guard  *lossguard.Guard
 	local  *sqlitestore.Store // nil with Redis
 	newest func(context.Context) (storeloss.Backup, error)
 
@@ -62,7 +62,7 @@ func (l *losses) checkLocal(ctx context.Context) error {
 
 // waiting says which rooms wait for a restore.
 func (l *losses) waiting() (all []string) {
-	if err := l.health.CheckLoss(); err != nil {
+	if err := l.guard.Check(); err != nil {
 		all = append(all, err.Error())
 	}
 	if behind := l.behind.Load(); behind != nil && *behind != nil {
@@ -73,7 +73,7 @@ func (l *losses) waiting() (all []string) {
 
 // read is like waiting, but asks the store first.
 func (l *losses) read(ctx context.Context) ([]string, error) {
-	err := l.health.ReadLoss(ctx)
+	err := l.guard.Read(ctx)
 	if err == nil && l.local != nil {
 		err = l.checkLocal(ctx)
 	}
@@ -105,7 +105,7 @@ func (l *losses) AcceptLoss(ctx context.Context) (a api.LossAccepted, err error)
 	if err != nil || len(waiting) == 0 {
 		return a, err
 	}
-	if err := l.health.AcceptLoss(ctx); err != nil {
+	if err := l.guard.Accept(ctx); err != nil {
 		return a, err
 	}
 	if l.local != nil {

@@ -41,7 +41,7 @@ func (s *settings) serveOperations(p *daemon.Wiring, m *manage.Host, store snaps
 	p.Parts.Add("seals of the tables", seals.Run)
 	p.Ops.Ready("cluster", cluster.Joined)
 	p.Ops.Ready("rooms", h.Ready)
-	p.Ops.Ready("backup", h.Health.CheckCompared)
+	p.Ops.Ready("backup", h.Health.Loss.CheckCompared)
 	p.Ops.Ready("claims", h.CheckClaims)
 	p.Ops.Warn("clock", cluster.Mesh.Clock().Wrong)
 	p.Ops.Warn("other stores", h.Health.CheckSplit)

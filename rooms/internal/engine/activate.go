@@ -13,6 +13,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/sys/pressure"
 	"github.com/limpet-games/limpet/internal/base/sys/stack"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/engine/claimer"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -187,11 +188,11 @@ func (h *Host) canClaimLocked(id wire.RoomID, mode wire.Mode) (rooms.Kind, error
 	case h.Handover.adoption.waits.Load():
 		return k, &wire.Error{Code: wire.CodeUnavailable, RetryMS: 500,
 			Text: "rooms of the host's previous process are waiting for the store"}
-	case h.Health.split.InMinority():
+	case h.Health.InMinority():
 		return k, &wire.Error{Code: wire.CodeUnavailable, RetryMS: 1000, Text: "host uses a different store from most hosts"}
 	case !h.lease.Granted():
 		return k, &wire.Error{Code: wire.CodeUnavailable, RetryMS: 500, Text: "host has no lease in the store"}
-	case h.Health.confined.Load() != nil && h.Health.downFor(id): // by waiting, it would take the place of other rooms
+	case h.Health.ShardDownFor(id): // by waiting, it would take the place of other rooms
 		return k, &wire.Error{Code: wire.CodeUnavailable, RetryMS: 500, Text: "the room's shard of the store is unreachable"}
 	case len(h.table.pending) >= h.cfg.MaxActivations:
 		return k, &wire.Error{Code: wire.CodeBusy, RetryMS: 100, Text: reason.TextRoomsStarting}
@@ -230,7 +231,7 @@ func (h *Host) startActivationLocked(f *pendingActivation) {
 		ctx, cancel := context.WithTimeout(ctx, h.cfg.ClaimTimeout)
 		defer cancel()
 		if f.loc, f.err = h.claimAndStart(ctx, f); f.err != nil {
-			h.claims.strays.failed(f.id, f.err)
+			h.claims.StartFailed(f.id, f.err)
 		}
 		h.table.endActivation(f)
 		if f.packet != nil {
@@ -252,7 +253,8 @@ func (h *Host) claimAndStart(ctx context.Context, f *pendingActivation) (directo
 		return directory.Location{}, err
 	}
 	fault.Point("claim.before")
-	g, err := h.claims.claimForActivation(ctx, f)
+	start := claimer.Start{Room: f.id, Kind: f.kind, Mode: f.mode, Floor: f.floor, Made: f.made, LastUsed: f.lastUsed}
+	g, err := granted(h.claims.ClaimToStart(ctx, &start))
 	if err != nil {
 		return directory.Location{}, refusal(err)
 	}
@@ -293,7 +295,7 @@ func (h *Host) claimAndStart(ctx context.Context, f *pendingActivation) (directo
 		fault.Point("takeover.loaded")
 	}
 	stopped := r.actor.Stopped()
-	r.idle, r.lastUsed = watchOf(f, &g), f.lastUsed
+	r.idle, r.lastUsed = watchOf(f, &g), start.LastUsed
 	if f.floor > 0 && g.Data != nil && !stopped && !f.unrequested && h.table.starting() >= massFailover {
 		r.save.PostponeFirst(r.began)
 	}
@@ -330,7 +332,7 @@ func (h *Host) refuseOrRelease(ctx context.Context, f *pendingActivation) error 
 	if !others && f.rejection.Code != wire.CodeKindUnavailable {
 		return f.rejection
 	}
-	g, err := h.claims.claim(ctx, snapshot.ClaimRequest{Room: f.id, Mode: wire.ModeJoin, Floor: f.floor})
+	g, err := h.claims.Claim(ctx, snapshot.ClaimRequest{Room: f.id, Mode: wire.ModeJoin, Floor: f.floor})
 	switch {
 	case errors.As(err, new(*snapshot.HeldError)):
 		return refusal(err)
@@ -340,7 +342,7 @@ func (h *Host) refuseOrRelease(ctx context.Context, f *pendingActivation) error 
 		return h.Supervisor.markBroken(g.Claim, kindFails, errQuarantined, brokenPause)
 	}
 	h.Supervisor.breakdowns.remove(f.id) // the next host may run the room, or count it as broken too
-	if err := h.claims.release(ctx, g.Claim); err != nil {
+	if err := h.claims.Release(ctx, g.Claim); err != nil {
 		h.log.Warn().Err(err).Str("room", string(f.id)).Msg("failed to release the claim of a room that cannot start here")
 	}
 	return f.rejection

@@ -36,7 +36,7 @@ func TestAlarmFiresWhileTheStoreKeepsFailing(t *testing.T) {
 		c.visit(h, "alarm 30s")
 		for range 20 {
 			h.refuse()
-			until(t, "the host notices the outage", h.Health.unavailable)
+			until(t, "the host notices the outage", h.Health.Unavailable)
 			h.reconnect()
 			time.Sleep(4 * time.Second)
 		}

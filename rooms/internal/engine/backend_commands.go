@@ -7,6 +7,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/engine/inflight"
+	"github.com/limpet-games/limpet/rooms/internal/engine/receipts"
 	"github.com/limpet-games/limpet/rooms/internal/save/commit"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -17,14 +18,14 @@ const maxBackendCommands = 256
 // Commands delivers the commands of a game's backend to live rooms. Its methods are safe for concurrent use.
 type Commands struct {
 	table    *roomTable
-	archives *receiptArchives
+	archives *receipts.Archives
 	inFlight *inflight.Limit
 }
 
 // backendCommand is a backend's command in flight through a room's loop.
 type backendCommand struct {
 	tell    actor.Command
-	archive *receiptArchive // loaded, if tell has a key
+	archive *receipts.Archive // loaded, if tell has a key
 
 	// Set before the response.
 	told        actor.Answer
@@ -42,8 +43,8 @@ func (cs *Commands) Send(ctx context.Context, id wire.RoomID, c actor.Command) (
 	r := cs.table.find(id)
 	o := &backendCommand{tell: c}
 	if r != nil && c.Keyed {
-		o.archive = cs.archives.acquire(id)
-		defer cs.archives.release(o.archive)
+		o.archive = cs.archives.Acquire(id)
+		defer cs.archives.Release(o.archive)
 		if err := r.loadArchive(ctx, o.archive); err != nil {
 			return nil, errNoReceipts(err)
 		}
@@ -62,11 +63,11 @@ func (cs *Commands) Send(ctx context.Context, id wire.RoomID, c actor.Command) (
 
 // loadArchive loads the receipts archived by earlier instances and earlier rooms of this name. It runs outside the
 // loop.
-func (r *room) loadArchive(ctx context.Context, a *receiptArchive) error {
-	if !r.durable() && r.claim.Epoch == wire.Epoch(r.claim.Incarnation) && r.host.Health.unavailable() {
+func (r *room) loadArchive(ctx context.Context, a *receipts.Archive) error {
+	if !r.durable() && r.claim.Epoch == wire.Epoch(r.claim.Incarnation) && r.host.Health.Unavailable() {
 		return nil // the room holds all its own receipts, and must work during a store outage
 	}
-	return r.host.archives.load(ctx, a, r.began)
+	return r.host.archives.Load(ctx, a, r.began)
 }
 
 // TicketIssued closes a live room that awaits tickets to everybody else, and returns once that is durable.
@@ -110,9 +111,9 @@ func (cs *Commands) receiptOf(ctx context.Context, id wire.RoomID, request wire.
 	if held != nil {
 		return held, nil
 	}
-	archive := cs.archives.acquire(id)
-	defer cs.archives.release(archive)
-	return archive.find(request)
+	archive := cs.archives.Acquire(id)
+	defer cs.archives.Release(archive)
+	return archive.Find(request)
 }
 
 // run passes the command to the handler. The response waits until it is durable.
@@ -121,7 +122,7 @@ func (o *backendCommand) run(now time.Time, r *room) (Await, error) {
 	var archived *actor.Receipt
 	var err error
 	if o.archive != nil {
-		archived, err = o.archive.find(o.tell.ID)
+		archived, err = o.archive.Find(o.tell.ID)
 	}
 	if err != nil {
 		return Await{}, errNoReceipts(err)
@@ -158,9 +159,6 @@ func (o *backendCommand) refusal(r *room) *wire.Error {
 		return ErrWaitsForStore
 	case o.archive == nil:
 		return nil
-	case r.actor.ReceiptsFull():
-		r.host.archives.refused.WithLabelValues("checkpoint").Inc()
-		return &wire.Error{Code: wire.CodeBusy, RetryMS: 100, Text: "room is archiving its idempotency keys"}
 	}
-	return r.host.archives.refusal(o.archive)
+	return r.host.archives.Refusal(o.archive, r.actor.ReceiptsFull())
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/engine/storehealth"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -45,7 +46,7 @@ func TestRejectedRemindersAreReported(t *testing.T) {
 			h.refuse(op)
 			_, p, _ := joined(t, h.node, "tally/one")
 			p.input(1, "alarm 1h")
-			if time.Sleep(2 * rejectedAfter); !errors.Is(h.CheckReminders(), errDown) {
+			if time.Sleep(2 * storehealth.RejectedAfter); !errors.Is(h.CheckReminders(), errDown) {
 				t.Errorf("while %s fails: %v", op, h.CheckReminders())
 			}
 			h.reconnect()

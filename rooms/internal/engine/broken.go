@@ -181,7 +181,7 @@ func (s *Supervisor) notLoaded(f *pendingActivation, g grant, cause error) error
 func (s *Supervisor) closeUnstarted(c snapshot.Claim) error {
 	ctx, cancel := context.WithTimeout(s.table.runCtx(), storeTimeout)
 	defer cancel()
-	if err := s.claims.tombstone(ctx, c); err != nil {
+	if err := s.claims.Tombstone(ctx, c); err != nil {
 		s.log.Warn().Err(err).Str("room", string(c.Room)).Msg("failed to close a room that did not start")
 	}
 	b := breakdown{text: doesNotStart}
@@ -205,7 +205,7 @@ func (s *Supervisor) stillBroken(ctx context.Context, f *pendingActivation) erro
 	if f.mode == wire.ModeCreate || f.floor > b.claim.Epoch || !time.Now().Before(b.until) {
 		return nil // the store decides
 	}
-	word, err := s.claims.checks.Do(ctx, b.claim)
+	word, err := s.claims.Check(ctx, b.claim)
 	switch {
 	case err != nil:
 		return refusal(err)
@@ -229,7 +229,7 @@ func (s *Supervisor) answerBroken(b breakdown) error {
 	// The next host must know which builds have failed, so that it does not pass the room back to one.
 	err := s.storeNote(ctx, b.claim)
 	if err == nil {
-		err = s.claims.release(ctx, b.claim)
+		err = s.claims.Release(ctx, b.claim)
 	}
 	if err != nil {
 		s.log.Warn().Err(err).Str("room", string(id)).Msg("failed to release a broken room to a host with a different build")

@@ -6,14 +6,14 @@ import "time"
 const saturatedStore = 40 * time.Millisecond
 
 // followLoad adjusts the budget of saves and the pace of background work, given the store's usual round trip.
-func (b *storeHeartbeat) followLoad(roundTrip time.Duration) {
+func (h *Host) followLoad(roundTrip time.Duration) {
 	store := float64(roundTrip) / float64(saturatedStore)
 	var cpu float64
-	if b.cfg.CPULoad != nil {
-		cpu = b.cfg.CPULoad()
+	if h.cfg.CPULoad != nil {
+		cpu = h.cfg.CPULoad()
 	}
-	b.saves.FollowLoad(max(cpu, store))
-	if b.table.members.Load() > 0 {
-		b.cfg.Background.Follow(time.Now(), cpu)
+	h.saves.FollowLoad(max(cpu, store))
+	if h.table.members.Load() > 0 {
+		h.cfg.Background.Follow(time.Now(), cpu)
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/base/sys/retry"
 	"github.com/limpet-games/limpet/rooms/internal/engine/claim"
+	"github.com/limpet-games/limpet/rooms/internal/save/batch"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -26,28 +26,8 @@ func (r *room) replaceClaim(cause claim.Event, call func(context.Context) (grant
 func (r *room) reclaim(floor wire.Epoch) {
 	r.replaceClaim(claim.Lost, func(ctx context.Context) (grant, error) {
 		r.log().Warn().Msg("store lost the room: claiming it again")
-		return r.host.claims.restore(ctx, r.claim, floor)
+		return granted(r.host.claims.Restore(ctx, r.claim, floor))
 	})
-}
-
-// restore claims a live room above floor, in a store that has lost its claim c.
-func (cl *claimer) restore(ctx context.Context, c snapshot.Claim, floor wire.Epoch) (grant, error) {
-	if err := cl.lease.AwaitConfirmed(ctx); err != nil {
-		return grant{}, err
-	}
-	req := restoreOf(c)
-	if floor > req.Floor { // a later instance has run, and wins if it or its last write still exists
-		retry.Sleep(ctx, restoreTimeout)
-		req.Floor = floor
-		if cl.storeHas(ctx, c.Room, floor) {
-			return grant{}, snapshot.ErrFenced
-		}
-	}
-	g, err := cl.claim(ctx, req)
-	if responseOf(err) == claim.Failed { // the room will find its claim lost again
-		retry.Sleep(ctx, maxRetryDelay)
-	}
-	return g, err
 }
 
 // claimReplaced handles the result of replaceClaim. An error ends the instance.
@@ -87,8 +67,8 @@ func (r *room) resumeClaim() {
 func (r *room) verifyClaim() {
 	fenced := func(r *room) { r.post(event{kind: evFenced}) }
 	r.host.table.running.Go(func() {
-		for range storeBackoff.Attempts(r.ctx) {
-			if r.ctx.Err() != nil || r.host.claims.revalidate(r.ctx, []*room{r}, r.host.lease.Holder(), fenced) == nil {
+		for range batch.Backoff.Attempts(r.ctx) {
+			if r.ctx.Err() != nil || r.host.revalidate(r.ctx, []*room{r}, r.host.lease.Holder(), fenced) == nil {
 				return
 			}
 		}
@@ -99,7 +79,7 @@ func (r *room) verifyClaim() {
 func (t *roomTable) awaitReplacements(ctx context.Context, d time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, d)
 	defer cancel()
-	for range storeBackoff.Attempts(ctx) {
+	for range batch.Backoff.Attempts(ctx) {
 		if !slices.ContainsFunc(t.all(), func(r *room) bool { return r.claimed.State().Replaces() }) {
 			return
 		}
@@ -116,22 +96,11 @@ func (h *Host) addSuccessor(r *room) bool {
 		if current == r.holder { // the host is stopping
 			return false
 		}
-		if err := h.claims.hold(ctx, r.claim, current); err != nil {
+		if err := h.claims.Hold(ctx, r.claim, current); err != nil {
 			r.log().Warn().Err(err).Msg("failed to move the room's new claim to the current lease")
 			return false
 		}
 		r.holder = current
 	}
 	return true
-}
-
-// hold moves a claim to a later lease of this process, retrying until the store responds or ctx is done.
-func (cl *claimer) hold(ctx context.Context, c snapshot.Claim, under snapshot.Holder) error {
-	for range storeBackoff.Attempts(ctx) {
-		errs, err := cl.cfg.Store.Hold(ctx, []snapshot.HoldRequest{{Claim: c, Holder: under}})
-		if err == nil && len(errs) == 1 && !errors.Is(errs[0], snapshot.ErrUnknown) {
-			return errs[0]
-		}
-	}
-	return context.Cause(ctx)
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms/internal/engine/claim"
-	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/rooms/internal/engine/claimer"
 )
 
 // HoldsClaim reports whether the instance may save, unload or migrate.
@@ -55,7 +55,7 @@ func responseOf(err error) claim.Event {
 	switch {
 	case err == nil:
 		return claim.Granted
-	case errors.As(err, new(*snapshot.HeldError)), errors.Is(err, snapshot.ErrFenced), errors.Is(err, snapshot.ErrNoRoom):
+	case claimer.IsDenial(err):
 		return claim.Denied
 	case errors.Is(err, errHandOffUnanswered):
 		return claim.Unanswered

@@ -29,7 +29,7 @@ func (r *room) closeRoom(now time.Time, code wire.Code, text string) error {
 		r.host.table.running.Go(func() {
 			ctx, cancel := context.WithTimeout(r.host.table.ctx, r.host.cfg.ClaimTimeout)
 			defer cancel()
-			if err := r.host.claims.tombstone(ctx, r.claim); err != nil {
+			if err := r.host.claims.Tombstone(ctx, r.claim); err != nil {
 				r.log().Warn().Err(err).Msg("failed to close room in the store; it stays open until it is next requested")
 			}
 		})
@@ -50,7 +50,7 @@ func (r *room) writeTombstone(c snapshot.Claim) {
 		if err := stored.Wait(ctx); err != nil {
 			return grant{}, err
 		}
-		return grant{}, r.host.claims.tombstone(ctx, c)
+		return grant{}, r.host.claims.Tombstone(ctx, c)
 	})
 }
 

@@ -109,8 +109,9 @@ type Config struct {
 	hooks Hooks // see Host.UseHooks
 
 	// Set only by tests.
-	build       string // overrides the program's build
-	maxReminded int
+	build           string // overrides the program's build
+	maxReminded     int
+	maxArchiveBytes int64
 }
 
 const defaultMaxRooms = 20_000

@@ -246,7 +246,7 @@ func TestStarvedHostDoesNotBlameTheStore(t *testing.T) {
 		}
 		w.latency.Store(int64(time.Hour))
 		for range 8 {
-			w.Health.stalls.Beat(time.Now().Add(-time.Second), 0) // the watchdog's next check is that late
+			w.Supervisor.lag.stalls.Beat(time.Now().Add(-time.Second), 0) // the watchdog's next check is that late
 			time.Sleep(time.Second)
 		}
 		if !w.Health.Starved() || blamed() {

@@ -2,10 +2,8 @@ package engine
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/rooms"
@@ -94,80 +92,8 @@ func (h *Host) closeHalfCreated(ctx context.Context, f *pendingActivation, g gra
 	if h.mayComplete(f) || g.Data != nil || g.Damage != nil || len(g.Journal.Entries) > 0 {
 		return nil
 	}
-	if err := h.claims.tombstone(ctx, g.Claim); err != nil {
+	if err := h.claims.Tombstone(ctx, g.Claim); err != nil {
 		return err
 	}
 	return snapshot.ErrNoRoom
-}
-
-var (
-	errTicketsRoomEnded = errors.New("the ticket's room has ended")
-	errHistoryChanged   = errors.New("a room of that name has ended meanwhile")
-)
-
-// claimForActivation is claimFor for an activation. A ticket that was issued before its room existed may create the room until
-// one of that name has been used. If a client creates a room by name, claimForActivation sets f.lastUsed.
-func (cl *claimer) claimForActivation(ctx context.Context, f *pendingActivation) (grant, error) {
-	ticket := f.made != nil && f.made.After != 0
-	if f.mode == wire.ModeJoin || f.made != nil && !ticket {
-		return cl.claimFor(ctx, f.kind, f.id, f.mode, f.floor)
-	}
-	if f.mode == wire.ModeJoinOrCreate { // unlike a load, a claim waits for a recovering store
-		if g, err := cl.claimFor(ctx, f.kind, f.id, wire.ModeJoin, f.floor); !errors.Is(err, snapshot.ErrNoRoom) {
-			return g, err
-		}
-	}
-	if !ticket {
-		return cl.claimByHistory(ctx, f, false)
-	}
-	for range storePoll.Attempts(ctx) { // a store that has rolled back may lack the tombstone that voids the ticket
-		open, release := cl.gate.whileOpen(ctx)
-		g, err := cl.claimByHistory(open, f, true)
-		if release(); err == nil || !errors.Is(context.Cause(open), errRecovering) && !errors.Is(err, errHistoryChanged) {
-			return g, err
-		}
-	}
-	return grant{}, context.Cause(ctx)
-}
-
-// claimByHistory claims a room that may not exist, after reading what became of the previous ones of its name.
-func (cl *claimer) claimByHistory(ctx context.Context, f *pendingActivation, ticket bool) (grant, error) {
-	began := time.Now()
-	last, err := cl.historyOf(ctx, f.id)
-	switch {
-	case !ticket, err == nil && last.lastUsed <= f.made.After:
-		req := snapshot.ClaimRequest{Room: f.id, Mode: f.mode, Floor: f.floor}
-		if ticket { // if this host pauses now, another may run the whole match
-			req.Guard.Unseen = last.latest + 1
-		}
-		g, claimErr := cl.claimAs(ctx, f.kind, req)
-		if ticket && errors.Is(claimErr, snapshot.ErrNoRoom) {
-			return grant{}, errHistoryChanged
-		}
-		if err == nil && last.marks < maxMarks && time.Since(began) < creationWindow {
-			f.lastUsed = last.lastUsed
-		}
-		return g, claimErr
-	case err != nil:
-		return grant{}, err
-	case last.ended && f.made.ByMessage:
-		return grant{}, snapshot.ErrNoRoom
-	case last.ended:
-		return grant{}, errTicketsRoomEnded
-	case f.mode == wire.ModeCreate:
-		return grant{}, snapshot.ErrExists
-	}
-	return cl.claimFor(ctx, f.kind, f.id, wire.ModeJoin, f.floor)
-}
-
-// loadLatest loads the room or tombstone with the given name. The claim is zero if there is neither.
-func (cl *claimer) loadLatest(ctx context.Context, id wire.RoomID) (snapshot.LoadResult, error) {
-	l, err := cl.loads.Do(ctx, id)
-	if err == nil && !errors.Is(l.Err, snapshot.ErrNoRoom) {
-		err = l.Err
-	}
-	if err != nil {
-		return snapshot.LoadResult{}, err
-	}
-	return l, nil
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/engine/claimer"
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/test/support/methods"
@@ -305,11 +306,11 @@ func TestMarkDoesNotApplyToALaterClaim(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := start(t, newMemStore(), "a#1", doorKind(rooms.Checkpoint(time.Second)))
 		createForBackend(t, h.Host, doorRoom)
-		l, err := h.claims.loadLatest(t.Context(), doorRoom)
+		l, err := h.claims.LoadLatest(t.Context(), doorRoom)
 		if err != nil {
 			t.Fatal(err)
 		}
-		(&room{host: h.Host, id: doorRoom, claim: l.Claim, lastUsed: neverUsed}).markUnused(t.Context())
+		h.claims.MarkUnused(t.Context(), l.Claim, claimer.NeverUsed)
 		time.Sleep(time.Minute) // it is unloaded
 		activate(t, h.Host, doorRoom, wire.ModeJoin, 0)
 		knock(t, h, 1, "friend")
@@ -322,13 +323,10 @@ func TestMarkDoesNotApplyToALaterClaim(t *testing.T) {
 }
 
 func TestMarksAreBounded(t *testing.T) {
-	if _, err := wire.ParseRoom(string(marksOf(doorRoom))); err == nil {
-		t.Error("a room can have the name of the marks")
-	}
 	synctest.Test(t, func(t *testing.T) {
 		h := start(t, newMemStore(), "a#1", doorKind(rooms.None()))
 		ticket := directory.Made{After: 1, OrJoin: true}
-		for range maxMarks + 1 {
+		for range claimer.MaxMarks + 1 {
 			refuseFirstJoin(t, h, &ticket)
 		}
 		wantVoid(t, h, ticket)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms/internal/engine/claim"
+	"github.com/limpet-games/limpet/rooms/internal/engine/claimer"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -35,13 +36,13 @@ func (l Loop) Restart(now time.Time, e Edit) error {
 	if r.host.table.restarting.Load() {
 		return &wire.Error{Code: wire.CodeBusy, RetryMS: 1000, Text: "host is restarting"}
 	}
-	req := snapshot.HandOffRequest{Claim: r.claim, Holder: r.host.lease.Holder(), Nonce: newNonce()}
+	req := snapshot.HandOffRequest{Claim: r.claim, Holder: r.host.lease.Holder(), Nonce: claimer.NewNonce()}
 	r.replaceClaim(claim.Restart, func(ctx context.Context) (grant, error) {
-		next, err := r.host.claims.handOffUntil(ctx, req)
+		next, err := r.host.claims.HandOffUntil(ctx, req)
 		if err != nil {
 			e.NoClaim()
 		}
-		return grant{ClaimResult: snapshot.ClaimResult{Claim: next}, holder: req.Holder, edit: &pendingEdit{e}}, err
+		return grant{ClaimResult: snapshot.ClaimResult{Claim: next}, Lease: req.Holder, edit: &pendingEdit{e}}, err
 	})
 	return nil
 }

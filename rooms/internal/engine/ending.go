@@ -108,7 +108,7 @@ func (r *room) end(why error) {
 			}
 			r.notifyAndRemove(wire.CodeNone, "", nil)
 			if err == nil && r.durable() {
-				r.host.claims.releaseIdle(r.claim)
+				r.host.claims.ReleaseIdle(r.claim)
 			}
 		}
 	case errors.Is(why, errShutdown):
@@ -228,7 +228,7 @@ var errAbandoned = errors.New("instance was abandoned")
 // stopAndSave sends a room's last messages and saves it, so that it can restart from the store. A room without
 // durability is closed instead. An error other than errAbandoned means that the last changes were not saved.
 func (r *room) stopAndSave() error {
-	if !r.host.Health.unavailableFor(r.id) && !r.host.Health.bypassed.Load() {
+	if !r.host.Health.UnavailableFor(r.id) && !r.host.Health.Bypassed() {
 		r.save.RunCallbacks(snapshot.ClaimResult{Claim: r.claim}, callbackSaveTimeout)
 	}
 	if r.calls.isAbandoned() || !r.stop() {
@@ -252,14 +252,14 @@ func (r *room) stopAndSave() error {
 	fault.Point("park.before-save")
 	var err error
 	switch {
-	case !r.durable() && !r.host.Health.bypassed.Load():
+	case !r.durable() && !r.host.Health.Bypassed():
 		ctx, cancel := context.WithTimeout(context.Background(), storeTimeout)
 		defer cancel()
-		err = r.host.claims.tombstone(ctx, r.claim)
+		err = r.host.claims.Tombstone(ctx, r.claim)
 		r.tasks.Leave(r.host.reminders.runner, r.claim, r.actor)
 	case r.save.NeedsLastSave():
 		err = r.lastSave(r.claim)
-	case r.save.WorthCompacting() && !r.host.Health.unavailableFor(r.id):
+	case r.save.WorthCompacting() && !r.host.Health.UnavailableFor(r.id):
 		_ = r.lastSave(r.claim) // the store already has this state
 	}
 	fault.Point("park.saved")
@@ -269,7 +269,7 @@ func (r *room) stopAndSave() error {
 	if err == nil && r.save.HasJournal() && r.host.lease.Valid() {
 		r.flush()
 	}
-	if err != nil && !r.host.Health.bypassed.Load() && !r.fencedByOwnClose(err) {
+	if err != nil && !r.host.Health.Bypassed() && !r.fencedByOwnClose(err) {
 		r.log().Error().Err(err).Msg("failed to save stopped room")
 	}
 	if r.calls.isAbandoned() {

@@ -145,7 +145,7 @@ func TestDrainWaitsForTheStore(t *testing.T) {
 		const lonely = 600 * time.Millisecond // longer than a move takes on a busy machine
 		w := newDraining(t, tallyKind(), 5)
 		w.a.store.fail(errDown)
-		until(t, "the store outage is detected", w.a.Health.unavailable)
+		until(t, "the store outage is detected", w.a.Health.Unavailable)
 		if err := w.a.Drainer.StartUnplanned(drain.Options{Deadline: time.Minute, Lonely: lonely}); err != nil {
 			t.Fatal(err)
 		}
@@ -166,7 +166,7 @@ func TestDrainWithoutAStoreHasADeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newDraining(t, tallyKind(), 2)
 		w.a.store.fail(errDown)
-		until(t, "the store outage is detected", w.a.Health.unavailable)
+		until(t, "the store outage is detected", w.a.Health.Unavailable)
 		if err := w.a.Drainer.StartUnplanned(drain.Options{Deadline: 200 * time.Millisecond}); err != nil {
 			t.Fatal(err)
 		}
@@ -197,7 +197,7 @@ func TestStopping(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := newDraining(t, tallyKind(), 3)
 				w.a.store.fail(errDown)
-				until(t, "the store outage is detected", w.a.Health.unavailable)
+				until(t, "the store outage is detected", w.a.Health.Unavailable)
 				left, hurry, begun := false, make(chan struct{}), make(chan struct{}, 1)
 				o := drain.EvacuateOptions{Deadline: c.deadline, Hurry: hurry, Others: func() bool { begun <- struct{}{}; return c.others },
 					Leave: func(context.Context) error { left = true; return nil }}

@@ -65,7 +65,7 @@ func (r *room) recordFailure(f *failedError) failureOutcome {
 	if !r.durable() {
 		ctx, cancel := context.WithTimeout(context.Background(), storeTimeout)
 		defer cancel()
-		if err := h.claims.tombstone(ctx, r.claim); err != nil {
+		if err := h.claims.Tombstone(ctx, r.claim); err != nil {
 			r.log().Warn().Err(err).Msg("failed to close a failed room in the store; it stays open until it is next requested")
 		}
 		return failureOutcome{code: wire.CodeEnded, text: "the room failed"}

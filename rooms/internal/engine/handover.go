@@ -11,7 +11,9 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/sys/fault"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/engine/claimer"
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
+	"github.com/limpet-games/limpet/rooms/internal/engine/storehealth"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/handover"
 	"github.com/limpet-games/limpet/wire"
@@ -61,12 +63,11 @@ type Handover struct {
 	metrics    *metrics
 	table      *roomTable
 	lease      *lease.Lease
-	health     *StoreHealth
-	claims     *claimer
+	health     *storehealth.Monitor
+	claims     *claimer.Claimer
 	supervisor *Supervisor
 
 	starter  roomStarter
-	storeID  func() uint32 // a hash; 0 until it is known
 	draining func() bool
 
 	adoption adoption
@@ -84,7 +85,7 @@ type HandOverOptions struct {
 // Start leaves all rooms to the next process, and returns the state that it needs to adopt them. After an error the
 // host continues as before, unless over is true: then the rooms have left this process.
 func (ho *Handover) Start(ctx context.Context, o HandOverOptions) (l *HandoverState, over bool, err error) {
-	l = &HandoverState{Began: time.Now(), Marks: 1, WholeStore: ho.health.loss.lastWhole()}
+	l = &HandoverState{Began: time.Now(), Marks: 1, WholeStore: ho.health.Loss.LastWhole()}
 	if in := ho.cfg.Inherited; in != nil {
 		l.Marks = in.Marks + 1
 	}
@@ -99,7 +100,7 @@ func (ho *Handover) Start(ctx context.Context, o HandOverOptions) (l *HandoverSt
 	file, err := ho.announce(ctx, &head, l, o.Tell)
 	if err != nil {
 		ho.table.restarting.Store(false)
-		ho.health.bypassed.Store(false)
+		ho.health.Bypass(false)
 		return nil, false, err
 	}
 	fault.Point("handover.announced")
@@ -138,7 +139,7 @@ func (ho *Handover) stopAdmission(away bool) error {
 		return err
 	}
 	ho.table.restarting.Store(true)
-	ho.health.bypassed.Store(away)
+	ho.health.Bypass(away)
 	return nil
 }
 
@@ -158,7 +159,7 @@ func (ho *Handover) mayRestartLocked(away bool) error {
 		return nil
 	case ho.draining():
 		return wire.Refuse(wire.CodeBusy, "host is draining: stop it, or cancel the drain")
-	case ho.health.unavailable():
+	case ho.health.Unavailable():
 		return errRestartNeedsStore
 	case in != nil && in.Marks >= lease.MaxRestarts:
 		return wire.Refuse(wire.CodeUnavailable, fmt.Sprintf("process has restarted in place %d times: drain it and "+

@@ -17,6 +17,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/internal/base/sys/fault"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/engine/claimer"
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
 	"github.com/limpet-games/limpet/rooms/internal/save/batch"
 	"github.com/limpet-games/limpet/snapshot"
@@ -328,14 +329,14 @@ func (ho *Handover) takeClaims(ctx context.Context, from handover.Store, part []
 
 func (ho *Handover) takeClaim(ctx context.Context, from handover.Store, c snapshot.Claim) (grant, error) {
 	holder := ho.lease.Holder()
-	next, err := ho.claims.handOffUntil(ctx, snapshot.HandOffRequest{Claim: c, Holder: holder, Nonce: newNonce()})
+	next, err := ho.claims.HandOffUntil(ctx, snapshot.HandOffRequest{Claim: c, Holder: holder, Nonce: claimer.NewNonce()})
 	if errors.Is(err, snapshot.ErrMissing) { // the store lost the room, but it is in shared memory
 		if err := ho.checkRestore(ctx, from, c); err != nil {
 			return grant{}, err
 		}
-		return ho.claims.claim(ctx, restoreOf(c))
+		return granted(ho.claims.Claim(ctx, claimer.RestoreOf(c)))
 	}
-	return grant{ClaimResult: snapshot.ClaimResult{Claim: next}, holder: holder}, err
+	return grant{ClaimResult: snapshot.ClaimResult{Claim: next}, Lease: holder}, err
 }
 
 // adoptOne resumes one room from shared memory or, failing that, from the store.
@@ -385,7 +386,7 @@ func (ho *Handover) releaseUnserved(ctx context.Context, file *handover.Reader, 
 	if in := ho.cfg.Inherited; in != nil {
 		holder = lease.RestartMarker(ho.cfg.Node, in.Marks)
 	}
-	if _, err := ho.claims.handOffUntil(ctx, snapshot.HandOffRequest{Claim: c, Holder: holder, Nonce: newNonce()}); err != nil {
+	if _, err := ho.claims.HandOffUntil(ctx, snapshot.HandOffRequest{Claim: c, Holder: holder, Nonce: claimer.NewNonce()}); err != nil {
 		ho.log.Warn().Err(err).Str("room", string(c.Room)).Msg("failed to release the claim of a room whose kind is not" +
 			" served here")
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
+	"github.com/limpet-games/limpet/rooms/internal/engine/claimer"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -17,15 +18,15 @@ func TestHostsLeaveTheirNeighborsRoomsInSharedMemory(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				dir := t.TempDir()
-				w := leaveWithoutStore(t, tallyKind(), filepath.Join(dir, SharedPrefix+"a"))
+				w := leaveWithoutStore(t, tallyKind(), filepath.Join(dir, claimer.SharedPrefix+"a"))
 				until(t, "A's lease has ended", func() bool { return !w.mem.alive(hostA + "/1") })
 				first := startLinkedWith(t, w.mem, "c#0000000000000003", func(c *Config) {
-					c.Shared = filepath.Join(dir, SharedPrefix+"c")
+					c.Shared = filepath.Join(dir, claimer.SharedPrefix+"c")
 				}, tallyKind())
 				wantCode(t, first.Host, w.p.room, wire.ModeJoin, wire.CodeUnavailable)
 				activate(t, first.Host, w.p.room+"-other", wire.ModeCreate, 0)
 				if !returns {
-					time.Sleep(neighborWait)
+					time.Sleep(claimer.NeighborWait)
 					activate(t, first.Host, w.p.room, wire.ModeJoin, 0)
 					return
 				}

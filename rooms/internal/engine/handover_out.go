@@ -379,11 +379,11 @@ func (r *room) migrateInstead(now time.Time) error {
 // room rolls back to its stored state. For a journaled room that is its last durable entry, which covers all output.
 func (r *room) storeRemainder(now time.Time) error {
 	switch {
-	case r.host.Health.bypassed.Load() && r.save.Journaling():
+	case r.host.Health.Bypassed() && r.save.Journaling():
 		return errors.New("room needs its journal, but the store is unreachable")
-	case r.host.Health.bypassed.Load() && r.actor.Waiting() > 0:
+	case r.host.Health.Bypassed() && r.actor.Waiting() > 0:
 		return errors.New("room has pending Durable callbacks, but the store is unreachable")
-	case r.host.Health.bypassed.Load():
+	case r.host.Health.Bypassed():
 		return nil
 	}
 	if stays, over := r.awaitJournal(); stays != nil || over != nil {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/base/sys/retry"
+	"github.com/limpet-games/limpet/rooms/internal/save/batch"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/handover"
 	"github.com/limpet-games/limpet/snapshot/storeloss"
@@ -28,17 +29,17 @@ const storeIDPoll = 20 * time.Millisecond
 
 // store identifies the host's store. Its ID is 0 before the first heartbeat.
 func (ho *Handover) store() handover.Store {
-	return handover.Store{ID: ho.storeID(), Address: storeloss.ID(ho.cfg.StoreAddress)}
+	return handover.Store{ID: ho.health.StoreID(), Address: storeloss.ID(ho.cfg.StoreAddress)}
 }
 
 // hasStoreID waits until the ID of the host's store is known, and reports whether it is that of s.
 func (ho *Handover) hasStoreID(ctx context.Context, s handover.Store) (bool, error) {
-	for ho.storeID() == 0 {
+	for ho.health.StoreID() == 0 {
 		if !retry.Sleep(ctx, storeIDPoll) {
 			return false, context.Cause(ctx)
 		}
 	}
-	return ho.storeID() == s.ID, nil
+	return ho.health.StoreID() == s.ID, nil
 }
 
 // checkStore returns an error if a file that was written for s must be left alone.
@@ -60,7 +61,7 @@ func (ho *Handover) checkStore(ctx context.Context, s handover.Store) error {
 	if imported, err := ho.isImported(ctx, store); err != nil {
 		return err
 	} else if !imported {
-		ho.health.loss.replaced(s.ID)
+		ho.health.Loss.Replaced(s.ID)
 		return nil
 	}
 	return errRestoredStore
@@ -73,7 +74,7 @@ type importable interface {
 
 // isImported reports whether an import has filled the host's store. It retries until the store responds.
 func (ho *Handover) isImported(ctx context.Context, store importable) (bool, error) {
-	for range storeBackoff.Attempts(ctx) {
+	for range batch.Backoff.Attempts(ctx) {
 		imported, err := store.Imported(ctx)
 		if err == nil {
 			return imported, nil
@@ -88,8 +89,8 @@ func (ho *Handover) checkRestore(ctx context.Context, s handover.Store, c snapsh
 	if same, err := ho.hasStoreID(ctx, s); same || err != nil {
 		return err
 	}
-	for range storeBackoff.Attempts(ctx) {
-		l, err := ho.claims.loads.Do(ctx, c.Room)
+	for range batch.Backoff.Attempts(ctx) {
+		l, err := ho.claims.Load(ctx, c.Room)
 		switch {
 		case err != nil, errors.Is(l.Err, snapshot.ErrUnknown):
 		case errors.Is(l.Err, snapshot.ErrNoRoom), l.Closed, l.Claim.Incarnation == c.Incarnation:

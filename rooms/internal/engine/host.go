@@ -12,6 +12,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/base/callstats"
 	"github.com/limpet-games/limpet/internal/base/cluster/clock"
+	"github.com/limpet-games/limpet/internal/base/cluster/history"
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/internal/base/sys/recent"
 	"github.com/limpet-games/limpet/rooms"
@@ -19,9 +20,14 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
 	"github.com/limpet-games/limpet/rooms/internal/engine/balance"
 	"github.com/limpet-games/limpet/rooms/internal/engine/builds"
+	"github.com/limpet-games/limpet/rooms/internal/engine/claimer"
 	"github.com/limpet-games/limpet/rooms/internal/engine/drain"
 	"github.com/limpet-games/limpet/rooms/internal/engine/inflight"
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
+	"github.com/limpet-games/limpet/rooms/internal/engine/lossguard"
+	"github.com/limpet-games/limpet/rooms/internal/engine/receipts"
+	"github.com/limpet-games/limpet/rooms/internal/engine/stateversion"
+	"github.com/limpet-games/limpet/rooms/internal/engine/storehealth"
 	"github.com/limpet-games/limpet/rooms/internal/kind/compat"
 	"github.com/limpet-games/limpet/rooms/internal/mail/courier"
 	"github.com/limpet-games/limpet/rooms/internal/save"
@@ -40,8 +46,8 @@ type Host struct {
 	Balancer   *balance.Balancer
 	Handover   *Handover
 	Supervisor *Supervisor
-	Health     *StoreHealth
-	Versions   *Versions
+	Health     *storehealth.Monitor
+	Versions   *stateversion.Tracker
 	Calls      *callstats.Stats
 	LookUp     admit.LookupFunc
 
@@ -58,10 +64,9 @@ type Host struct {
 	incoming *incomingMigrations
 
 	lease     *lease.Lease
-	heartbeat *storeHeartbeat
-	claims    *claimer
+	claims    *claimer.Claimer
 	saves     *save.Service
-	archives  *receiptArchives
+	archives  *receipts.Archives
 	reminders *reminders
 	builds    *builds.Mediator
 	courier   *courier.Courier
@@ -87,7 +92,7 @@ func New(cfg Config) (*Host, error) {
 	for name, k := range kinds {
 		h.makers[name] = creator.RuleOf(k)
 	}
-	if h.Versions, err = newVersions(&h.cfg, kinds, h.table); err != nil {
+	if h.Versions, err = h.newVersions(); err != nil {
 		return nil, err
 	}
 	h.metrics = newMetrics(cfg.Metrics, kinds)
@@ -97,15 +102,16 @@ func New(cfg Config) (*Host, error) {
 	} else {
 		h.clock = clock.New(cfg.Log, cfg.Metrics)
 	}
-	h.initStore()
+	stalls := new(history.Stalls)
+	h.initStore(stalls)
 	h.Supervisor = newSupervisor(&h.cfg, h.clock, h.table, h.claims)
 	h.Supervisor.calls = h.Calls
-	h.Supervisor.lag = lagWatch{log: cfg.History, lease: h.lease, base: time.Now(), stalls: &h.Health.stalls}
+	h.Supervisor.lag = lagWatch{log: cfg.History, lease: h.lease, base: time.Now(), stalls: stalls}
 	h.gateways = newGatewayLinks(&h.cfg, h.metrics, h.table)
 	h.initMigration()
 	h.initBuilds()
 	h.Commands = &Commands{h.table, h.archives, inflight.New(maxBackendCommands, "too many concurrent room commands")}
-	h.Records = &Records{h.claims, h.archives, h.reminders}
+	h.Records = &Records{h.claims, h.Health, h.table, h.log, h.archives, h.reminders}
 	targets := courierHost{&h.cfg, h.table, h.claims, h.Health}
 	h.courier = courier.New(courier.Config{Node: cfg.Node, Host: targets, Mesh: cfg.Mesh, Log: h.log, Metrics: cfg.Metrics})
 	h.LookUp = h.newRoomLookups(targets.Absent).lookUp
@@ -121,36 +127,31 @@ func New(cfg Config) (*Host, error) {
 	return h, nil
 }
 
-// initStore creates the parts that write to the store.
-func (h *Host) initStore() {
+// initStore creates the parts that use the store.
+func (h *Host) initStore(stalls *history.Stalls) {
 	cfg := &h.cfg
-	health := &StoreHealth{cfg: cfg, log: h.log, table: h.table, fill: newFillMonitor(cfg), loss: newStoreLoss(cfg)}
-	lc := lease.Config{
-		Node: cfg.Node, Store: cfg.Store, TTL: cfg.LeaseTTL, Log: h.log, Metrics: cfg.Metrics,
-		SyncClock: func(ctx context.Context) error {
-			_, err := h.heartbeat.send(ctx, 0)
-			return err
-		},
-		Revalidate:  func(ctx context.Context, l snapshot.Holder) error { return h.claims.revalidateAll(ctx, l) },
-		OnError:     health.recordError,
-		OnReachable: func(up bool) { health.setDown(&health.leaseDown, !up) },
-		KeepOnExit:  health.bypassed.Load,
-	}
+	lc := lease.Config{Node: cfg.Node, TTL: cfg.LeaseTTL, Revalidate: h.revalidateAll, Log: h.log, Metrics: cfg.Metrics}
+	gc := lossguard.Config{Store: cfg.Store, LeaseTTL: cfg.LeaseTTL, Disposable: cfg.Disposable, NewestBackup: cfg.NewestBackup, Log: h.log}
 	if in := cfg.Inherited; in != nil {
 		lc.Inherited, lc.Taken = in.Lease, in.Leases
+		gc.Inherited, gc.WholeStore = true, in.WholeStore
 	}
-	h.Health, h.lease = health, lease.New(lc)
-	h.rewrites = recentwrites.New(cfg.beatInterval(), h.log)
+	h.rewrites = recentwrites.New(storehealth.BeatInterval(cfg.LeaseTTL), h.log)
+	h.Health = storehealth.New(storehealth.Config{
+		Store: cfg.Store, Lease: lc, Loss: lossguard.New(gc), Rewrites: h.rewrites, Clock: h.clock, Peers: cfg.Peers, RepairTime: remindAhead,
+		Changed: h.table.wakeAll, RoundTrip: h.followLoad, Rooms: func() int { return h.Load().Rooms }, Stalls: stalls, History: cfg.History,
+	})
+	h.lease = h.Health.Lease
 	h.saves = h.newSaves()
-	h.claims = newClaimer(cfg, h.lease, h.table, health.shards.Load, h.rewrites)
-	h.claims.loss = health.loss
-	h.claims.strays = newStrayClaims(h.claims, health, h.clock)
-	h.heartbeat = &storeHeartbeat{cfg: cfg, log: h.log, clock: h.clock, metrics: h.metrics, table: h.table, health: health,
-		claims: h.claims, rewrites: h.rewrites, saves: h.saves, onLoss: h.storeLost, trips: newRoundTrips(factory{cfg.Metrics})}
-	health.lease, health.split = h.lease, lease.NewSplitDetector(h.lease, cfg.Peers, h.heartbeat.sum.Load)
-
-	h.archives = newReceiptArchives(cfg, h.clock, h.rewrites, func(id wire.RoomID) bool { return h.table.find(id) != nil })
-	h.reminders = newReminders(cfg, h.clock, h.kinds, h.table, health, h.rewrites, h, h.claims.loads)
+	h.claims = claimer.New(claimer.Config{
+		Node: cfg.Node, Store: cfg.Store, Health: h.Health, Rewrites: h.rewrites, Clock: h.clock, Rooms: h.table, MaxQueued: cfg.MaxActivations,
+		Shared: cfg.Shared, BeforeReplace: h.spareStored, Go: h.table.running.Go, Context: h.table.runCtx, Log: h.log,
+	})
+	h.archives = receipts.New(receipts.Config{
+		Store: cfg.Store, Clock: h.clock, Rewrites: h.rewrites, Live: func(id wire.RoomID) bool { return h.table.find(id) != nil },
+		MaxRoomBytes: cfg.maxArchiveBytes, Log: h.log, Metrics: cfg.Metrics,
+	})
+	h.reminders = newReminders(cfg, h.clock, h.kinds, h.table, h.Health, h.rewrites, h, h.claims)
 }
 
 // initMigration creates the parts that move rooms between hosts and processes.
@@ -172,7 +173,7 @@ func (h *Host) initMigration() {
 	h.Handover = &Handover{
 		cfg: cfg, log: h.log, kinds: h.kinds, metrics: h.metrics, table: h.table, lease: h.lease, health: h.Health,
 		claims: h.claims, supervisor: h.Supervisor, starter: h, draining: h.Drainer.Draining,
-		storeID: h.heartbeat.sum.Load, adoption: adoption{done: make(chan struct{})},
+		adoption: adoption{done: make(chan struct{})},
 	}
 }
 
@@ -227,15 +228,14 @@ func (h *Host) Run(ctx context.Context) error {
 	leased, stopLease := context.WithCancel(services)
 	defer stopLease()
 	var eg errgroup.Group
-	goAll(leased, &eg, h.lease.Run, h.Health.split.Run)
-	goAll(services, &eg, h.saves.Run, h.claims.run, h.reminders.writer.Run, h.Supervisor.watch,
-		h.gateways.rollCalls.Run,
-		h.heartbeat.run, h.Health.loss.run, h.Health.loss.backups.run, h.rewrites.Run, h.Versions.run, h.archives.run, h.courier.Run, h.cfg.afterGate(h.builds.Run))
+	goAll(leased, &eg, h.Health.HoldLease)
+	goAll(services, &eg, h.Health.Run, h.saves.Run, h.claims.Run, h.auditClaims, h.rewrites.Run, h.Versions.Run, h.archives.Run,
+		h.reminders.writer.Run, h.Supervisor.watch, h.gateways.rollCalls.Run, h.courier.Run, h.cfg.afterGate(h.builds.Run))
 	roomsCtx, stopRooms := context.WithCancelCause(services)
 	h.Handover.reserve()
 	h.table.open(roomsCtx)
 	eg.Go(func() error { h.Handover.adopt(roomsCtx); return nil })
-	goAll(roomsCtx, &eg, h.Balancer.Run, h.reminders.run, h.Health.fill.run)
+	goAll(roomsCtx, &eg, h.Balancer.Run, h.reminders.run)
 	<-ctx.Done()
 	err := h.shutdown(stopRooms, stopLease)
 	stopServices()
@@ -267,7 +267,7 @@ func (h *Host) Ready() error {
 	case !isDone(h.Handover.adoption.done):
 		return errors.New("host is adopting the rooms of its previous process")
 	case !h.lease.Granted():
-		return h.Health.noLease()
+		return h.Health.NoLease()
 	case len(h.table.live) >= h.cfg.MaxRooms:
 		return fmt.Errorf("host is full: %d rooms", len(h.table.live))
 	case h.pressed():

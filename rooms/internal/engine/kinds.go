@@ -2,12 +2,14 @@ package engine
 
 import (
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/engine/stateversion"
 	"github.com/limpet-games/limpet/rooms/internal/kind/lint"
 )
 
@@ -51,4 +53,24 @@ func KindWarnings(given, k rooms.Kind, all []rooms.Kind) (texts []string) {
 		texts = append(texts, "likely mistake: "+text)
 	}
 	return texts
+}
+
+// newVersions returns the tracker of the host's kinds, and of those in Config.Served.
+func (h *Host) newVersions() (*stateversion.Tracker, error) {
+	served := maps.Clone(h.kinds)
+	for _, given := range h.cfg.Served {
+		k, err := given.Checked()
+		if err != nil {
+			return nil, fmt.Errorf("room host: %w", err)
+		}
+		served[k.Name] = &k
+	}
+	saveAgain := func(kind string) {
+		for _, r := range h.table.all() {
+			if r.kind.Name == kind && r.durable() {
+				r.post(event{kind: evSaveAgain})
+			}
+		}
+	}
+	return stateversion.New(stateversion.Config{Store: h.cfg.Store, Kinds: served, Confirmed: saveAgain, Log: h.log}), nil
 }

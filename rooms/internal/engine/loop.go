@@ -117,7 +117,7 @@ func (r *room) step(ctx context.Context) error {
 // machine was suspended, or that the store has failed or recovered.
 func (r *room) catchUp(now time.Time) {
 	r.noteStandstill(now)
-	if slept := time.Duration(r.host.heartbeat.slept.Load()); slept != r.suspended {
+	if slept := r.host.Health.Suspended(); slept != r.suspended {
 		r.actor.Slept(now, slept-r.suspended, r.host.clock.At(now))
 		r.suspended = slept
 	}

@@ -103,7 +103,7 @@ func newInputPath(tb testing.TB) *inputPath {
 		tb.Fatal(err)
 	}
 	h.lease.SetValidFor(1 << 62)
-	g := grant{holder: "a#1/1"}
+	g := grant{Lease: "a#1/1"}
 	g.Claim.Room, g.Claim.Epoch, g.Claim.Incarnation = "silent/one", 5, 5
 	r, err := h.newRoom(*h.kinds["silent"], g, startState{})
 	if err != nil {

@@ -7,7 +7,9 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/engine/claimer"
 	"github.com/limpet-games/limpet/rooms/internal/engine/mailbox"
+	"github.com/limpet-games/limpet/rooms/internal/engine/storehealth"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/rooms/internal/mail/courier"
 	"github.com/limpet-games/limpet/snapshot"
@@ -20,8 +22,8 @@ import (
 type courierHost struct {
 	cfg    *Config
 	table  *roomTable
-	claims *claimer
-	health *StoreHealth
+	claims *claimer.Claimer
+	health *storehealth.Monitor
 }
 
 func (h courierHost) Deliver(p *mail.Packet) courier.Delivery {
@@ -66,8 +68,8 @@ func (h courierHost) Absent(ctx context.Context, id wire.RoomID) bool {
 	if snapshot.IsAside(id) {
 		return true
 	}
-	l, err := h.claims.loadLatest(ctx, id)
-	return err == nil && (l.Closed || l.Claim.Incarnation == 0) && h.health.trusts(id)
+	l, err := h.claims.LoadLatest(ctx, id)
+	return err == nil && (l.Closed || l.Claim.Incarnation == 0) && h.health.Trusts(id)
 }
 
 // messageState is the state of an instance that uses messages. The loop owns it.

@@ -154,7 +154,7 @@ func (c *messageCluster) wantLog(room wire.RoomID, want string) {
 
 func (c *messageCluster) load(room wire.RoomID) snapshot.LoadResult {
 	c.t.Helper()
-	l, err := c.host.claims.loadLatest(c.t.Context(), room)
+	l, err := c.host.claims.LoadLatest(c.t.Context(), room)
 	if err != nil {
 		c.t.Fatal(err)
 	}

@@ -23,21 +23,19 @@ type metrics struct {
 	kinds map[string]*kindMetrics
 	calls callstats.Stats
 
-	in              [math.MaxUint8 + 1]prometheus.Counter // by peer.Kind; set for gatewayMessages
-	inBytes         prometheus.Counter
-	out             prometheus.Counter
-	outBytes        prometheus.Counter
-	outputs         prometheus.Counter
-	strays          prometheus.Counter
-	lateBatches     prometheus.Counter
-	broken          prometheus.Counter
-	congested       prometheus.Counter
-	refused         *prometheus.CounterVec
-	activations     *prometheus.CounterVec
-	seats           *prometheus.CounterVec // result
-	superseded      prometheus.Counter
-	storeLosses     *prometheus.CounterVec
-	storeRecoveries prometheus.Counter
+	in          [math.MaxUint8 + 1]prometheus.Counter // by peer.Kind; set for gatewayMessages
+	inBytes     prometheus.Counter
+	out         prometheus.Counter
+	outBytes    prometheus.Counter
+	outputs     prometheus.Counter
+	strays      prometheus.Counter
+	lateBatches prometheus.Counter
+	broken      prometheus.Counter
+	congested   prometheus.Counter
+	refused     *prometheus.CounterVec
+	activations *prometheus.CounterVec
+	seats       *prometheus.CounterVec // result
+	superseded  prometheus.Counter
 
 	aside     *prometheus.CounterVec
 	moves     *prometheus.CounterVec
@@ -93,10 +91,6 @@ func newMetrics(reg prometheus.Registerer, kinds map[string]*rooms.Kind) *metric
 			metric.By("result", append(refusals, "ok")...)),
 		superseded: f.counter("limpet_host_superseded_total",
 			"Room instances stopped because the directory knew one with a higher epoch."),
-		storeLosses: f.counters("limpet_host_store_losses_total",
-			"Data losses detected in the store, by extent.", metric.By("lost", "everything", "old_writes", "last_writes")),
-		storeRecoveries: f.counter("limpet_host_store_recoveries_total",
-			"Store data losses recent enough for this host to repeat all its writes."),
 		aside: f.counters("limpet_store_set_aside_total",
 			"Damaged checkpoints and journals set aside in favor of earlier state when a room started.",
 			metric.By("what", "checkpoint", "journal")),
@@ -318,12 +312,6 @@ func (f factory) counters(name, help string, labels ...metric.Label) *prometheus
 	c := metric.Counters(prometheus.CounterOpts{Name: name, Help: help}, labels...)
 	f.add(c)
 	return c
-}
-
-func (f factory) gauges(name, help string, labels ...string) *prometheus.GaugeVec {
-	g := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: name, Help: help}, labels)
-	f.add(g)
-	return g
 }
 
 func (f factory) histogram(name, help string, buckets []float64) *prometheus.HistogramVec {

@@ -12,6 +12,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/engine/builds"
 	"github.com/limpet-games/limpet/rooms/internal/engine/hostcall"
 	"github.com/limpet-games/limpet/rooms/internal/engine/migration"
+	"github.com/limpet-games/limpet/rooms/internal/engine/storehealth"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -20,11 +21,11 @@ type migrator struct {
 	cfg     *Config
 	metrics *metrics
 	table   *roomTable
-	health  *StoreHealth
+	health  *storehealth.Monitor
 	builds  *builds.Mediator
 }
 
-func (m *migrator) StoreDown() bool         { return m.health.unavailable() }
+func (m *migrator) StoreDown() bool         { return m.health.Unavailable() }
 func (m *migrator) Clustered() bool         { return m.cfg.Place != nil }
 func (m *migrator) Has(id wire.RoomID) bool { return m.table.find(id) != nil }
 

@@ -309,7 +309,7 @@ func (in *incomingMigrations) start(a *incomingMigration, epoch wire.Epoch, how 
 	fault.Point("arrive.before-begin")
 	c := a.claim()
 	c.Epoch, c.Nonce = epoch, snapshot.Nonce(a.Nonce)
-	r, err := in.starter.start(a.kind, grant{ClaimResult: snapshot.ClaimResult{Claim: c}, holder: a.holder}, a.ready,
+	r, err := in.starter.start(a.kind, grant{ClaimResult: snapshot.ClaimResult{Claim: c}, Lease: a.holder}, a.ready,
 		startState{seq: a.Saves, journal: snapshot.Journal{Base: a.Journal}}, time.Now())
 	if err != nil {
 		in.log.Error().Err(err).Str("room", string(a.Room)).Msg("failed to start migrated room")

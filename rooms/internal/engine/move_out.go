@@ -14,8 +14,11 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/engine/builds"
 	"github.com/limpet-games/limpet/rooms/internal/engine/claim"
+	"github.com/limpet-games/limpet/rooms/internal/engine/claimer"
 	"github.com/limpet-games/limpet/rooms/internal/engine/hostcall"
 	"github.com/limpet-games/limpet/rooms/internal/engine/migration"
+	"github.com/limpet-games/limpet/rooms/internal/engine/storehealth"
+	"github.com/limpet-games/limpet/rooms/internal/save/batch"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -113,8 +116,8 @@ func (r *room) checkMove(now time.Time, left time.Duration) error {
 	switch {
 	case r.closesSoon() || r.Closes():
 		return errors.New("room is closing")
-	case r.host.Health.unavailable():
-		return errMoveNeedsStore
+	case r.host.Health.Unavailable():
+		return storehealth.ErrMoveNeedsStore
 	case r.save.HasJournal() && (!r.save.JournalIsStored() || r.save.Paused()):
 		return errors.New("room's journal is not in the store")
 	case !r.HoldsClaim():
@@ -141,7 +144,7 @@ type encodedRoom struct {
 }
 
 func (r *room) pack(now time.Time) (*encodedRoom, error) {
-	out := &encodedRoom{nonce: newNonce()}
+	out := &encodedRoom{nonce: claimer.NewNonce()}
 	body, cut, err := r.actor.Encode()
 	if err != nil {
 		return nil, err
@@ -184,7 +187,7 @@ func (r *room) handOffTo(now time.Time, d *departure, out *encodedRoom, holder s
 	}
 	response := responseOf(err)
 	if response == claim.Unanswered {
-		r.replaceClaim(response, func(ctx context.Context) (grant, error) { return r.host.claims.reclaimHandOff(ctx, req) })
+		r.replaceClaim(response, func(ctx context.Context) (grant, error) { return granted(r.host.claims.ReclaimHandOff(ctx, req)) })
 		return r.continueHere(now, d, err)
 	}
 	switch r.claimed.On(r.id, response) {
@@ -234,9 +237,9 @@ func (r *room) sendTo(d *departure, out *encodedRoom) (snapshot.Holder, error) {
 // target discards its instance, the room continues here, and the hand-off is undone once the store responds.
 func (r *room) handOff(d *departure, out *encodedRoom, req snapshot.HandOffRequest) (snapshot.Claim, error) {
 	began := time.Now()
-	for range storeBackoff.Attempts(r.ctx) {
+	for range batch.Backoff.Attempts(r.ctx) {
 		ctx, cancel := context.WithTimeout(r.ctx, handOffTimeout)
-		res, err := r.host.claims.handOffs.Do(ctx, req)
+		res, err := r.host.claims.HandOff(ctx, req)
 		cancel()
 		if err == nil && !errors.Is(res.Err, snapshot.ErrUnknown) {
 			return res.Claim, res.Err
@@ -316,10 +319,10 @@ func (r *room) completeMove(d *departure, out *encodedRoom, next snapshot.Claim)
 // the room. Without that report the target may have run it, and its acknowledged changes would be lost.
 func (r *room) restartHere(d *departure, next snapshot.Claim, cause error) error {
 	holder := r.host.lease.Holder()
-	back, err := r.host.claims.handOffUntil(r.ctx, snapshot.HandOffRequest{Claim: next, Holder: holder, Nonce: newNonce()})
-	g := grant{ClaimResult: snapshot.ClaimResult{Claim: back}, holder: holder}
+	back, err := r.host.claims.HandOffUntil(r.ctx, snapshot.HandOffRequest{Claim: next, Holder: holder, Nonce: claimer.NewNonce()})
+	g := grant{ClaimResult: snapshot.ClaimResult{Claim: back}, Lease: holder}
 	if errors.Is(err, snapshot.ErrMissing) { // the store has lost the hand-off
-		g, err = r.host.claims.claim(r.ctx, restoreOf(next))
+		g, err = granted(r.host.claims.Claim(r.ctx, claimer.RestoreOf(next)))
 	}
 	d.done <- fmt.Errorf("target did not start the room: %w", cause)
 	if err != nil {

@@ -197,7 +197,7 @@ func TestMoveRefused(t *testing.T) {
 				w := newMoving(t, tallyKind())
 				spoil(t, w)
 				if name == "store is down" {
-					until(t, "the host notices", func() bool { return w.a.Health.down.Load() })
+					until(t, "the host notices", func() bool { return w.a.Health.Down() })
 				}
 				if err := w.move(t); err == nil {
 					t.Fatal("moved")

@@ -22,7 +22,7 @@ func (h *Host) initBuilds() {
 		CheckData: func(p compat.Payload) string { return cfg.hooks.CheckData(p) },
 		Host:      buildsHost{h.migrator, h.readsStored}, Store: h.Tables(), Mesh: cfg.Mesh, Log: h.log, Metrics: cfg.Metrics,
 	})
-	h.migrator.builds, h.claims.spare = h.builds, h.spareStored
+	h.migrator.builds = h.builds
 }
 
 // buildsHost implements builds.Host.

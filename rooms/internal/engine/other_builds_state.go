@@ -6,6 +6,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/engine/claimer"
 	"github.com/limpet-games/limpet/rooms/internal/kind/gamedata"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -49,7 +50,7 @@ func (h *Host) readsStored(ctx context.Context, id wire.RoomID) (bool, error) {
 	if k == nil {
 		return false, nil
 	}
-	l, err := h.claims.loadLatest(ctx, id)
+	l, err := h.claims.LoadLatest(ctx, id)
 	if err != nil {
 		return false, err
 	}
@@ -59,11 +60,11 @@ func (h *Host) readsStored(ctx context.Context, id wire.RoomID) (bool, error) {
 
 // spareStored is called before a kind without durability ends a room that it has found in the store. If another build has
 // saved data in it, the room goes to that build, or the hooks learn of it. After an error, the room must not end.
-func (h *Host) spareStored(k rooms.Kind, g grant) error {
+func (h *Host) spareStored(k rooms.Kind, g claimer.Grant) error {
 	if g.Data == nil && len(g.Journal.Entries) == 0 {
 		return nil
 	}
-	lost, err := h.lossesOf(k, g)
+	lost, err := h.lossesOf(k, grant{Grant: g})
 	if err != nil && !gamedata.Covers(k.Obsolete, "State") {
 		lost = actor.Losses{"State"}
 	}

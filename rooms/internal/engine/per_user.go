@@ -7,6 +7,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
+	"github.com/limpet-games/limpet/rooms/internal/engine/claimer"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -37,7 +38,7 @@ func (c *Config) locateTarget(ctx context.Context, q directory.Request) (directo
 	if served {
 		q.Make = &directory.Made{ByMessage: true}
 		if perUser { // like a ticket from before all rooms, so that a deleted user stays gone
-			q.Make.After = neverUsed
+			q.Make.After = claimer.NeverUsed
 		}
 		return c.Locate(ctx, q)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/isolate"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/engine/quarantine"
+	"github.com/limpet-games/limpet/rooms/internal/save/batch"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -21,8 +22,8 @@ func (s *Supervisor) storeNote(ctx context.Context, c snapshot.Claim) error {
 		return nil
 	}
 	var word, err error
-	for range storeBackoff.Attempts(ctx) {
-		word, err = s.claims.notes.Do(ctx, req)
+	for range batch.Backoff.Attempts(ctx) {
+		word, err = s.claims.Note(ctx, req)
 		switch {
 		case err == nil && errors.Is(word, snapshot.ErrUnknown):
 		case err == nil:

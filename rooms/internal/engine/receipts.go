@@ -4,12 +4,10 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
-	"github.com/limpet-games/limpet/snapshot"
+	"github.com/limpet-games/limpet/rooms/internal/engine/receipts"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -26,7 +24,7 @@ type archiveWrite struct {
 // archiveReceipts moves receipts from the room to its archive. It never waits for the store.
 func (r *room) archiveReceipts() {
 	_, _, ended := r.actor.Ended()
-	if ended && !r.durable() && r.host.Health.unavailable() { // such a room never waits for the store
+	if ended && !r.durable() && r.host.Health.Unavailable() { // such a room never waits for the store
 		r.archiving = nil
 		r.discardReceipts(errors.New("store is unreachable"))
 	}
@@ -36,7 +34,7 @@ func (r *room) archiveReceipts() {
 			r.archiving = nil
 			if err == nil {
 				r.actor.DropReceipts(w.count)
-			} else if ended && acceptsOnlyCloses(err) {
+			} else if ended && receipts.AcceptsOnlyCloses(err) {
 				r.discardReceipts(err)
 			}
 		default:
@@ -44,7 +42,7 @@ func (r *room) archiveReceipts() {
 		}
 	}
 	list := r.actor.Archivable(ended || r.save.IsRejected())
-	if ended && (r.save.IsRejected() || acceptsOnlyCloses(r.host.Health.Err())) {
+	if ended && (r.save.IsRejected() || receipts.AcceptsOnlyCloses(r.host.Health.Err())) {
 		list = r.actor.Receipts() // only the tombstone can make them durable
 	}
 	if len(list) == 0 {
@@ -54,15 +52,9 @@ func (r *room) archiveReceipts() {
 	w := &archiveWrite{count: len(list), done: make(chan error, 1)}
 	r.archiving = w
 	r.host.table.running.Go(func() {
-		w.done <- r.host.archives.write(r.ctx, r.id, list)
+		w.done <- r.host.archives.Write(r.ctx, r.id, list)
 		r.box.Wake()
 	})
-}
-
-// acceptsOnlyCloses reports whether err comes from a full store in which closing rooms frees space, as in Redis. On a full disk,
-// a tombstone needs space like any other write, so discarding receipts would gain nothing.
-func acceptsOnlyCloses(err error) bool {
-	return errors.Is(err, snapshot.ErrFull) && !errors.Is(err, syscall.ENOSPC)
 }
 
 func (r *room) discardReceipts(why error) {
@@ -71,37 +63,8 @@ func (r *room) discardReceipts(why error) {
 		return
 	}
 	r.actor.DropReceipts(n)
-	r.host.archives.discarded.Add(float64(n))
+	r.host.archives.CountDiscarded(n)
 	r.log().Error().Err(why).Int("keys", n).Msg("idempotency keys of a closing room were discarded")
-}
-
-// writeStored archives the receipts of a room that no host runs, ahead of its tombstone. A room that cannot be read, or
-// whose store accepts only closes, is closed without them.
-func (s *receiptArchives) writeStored(ctx context.Context, l snapshot.LoadResult) error {
-	list, err := storedReceipts(l)
-	if err == nil && len(list) > 0 {
-		ctx, cancel := context.WithTimeout(ctx, storeTimeout)
-		defer cancel()
-		if err = s.write(ctx, l.Claim.Room, list); !acceptsOnlyCloses(err) {
-			return err
-		}
-	}
-	if err != nil {
-		s.discarded.Add(float64(len(list)))
-		s.log.Warn().Err(err).Str("room", string(l.Claim.Room)).Msg("idempotency keys of a closing room were discarded")
-	}
-	return nil
-}
-
-func storedReceipts(l snapshot.LoadResult) ([]actor.Receipt, error) {
-	if l.Err != nil {
-		return nil, l.Err
-	}
-	c, err := envelope.Open(l.Claim.Room.Kind(), l.Data, l.Journal)
-	if err != nil {
-		return nil, err
-	}
-	return actor.StoredReceipts(c.Body, c.Journal.Entries)
 }
 
 // Recall looks up the response to a command in the stored archive, whether or not the room exists. It works on any
@@ -112,12 +75,12 @@ func (cs *Commands) Recall(ctx context.Context, id wire.RoomID, c actor.Command)
 		return a, false, err
 	}
 	defer free()
-	archive := cs.archives.acquire(id)
-	defer cs.archives.release(archive)
-	if err := cs.archives.load(ctx, archive, time.Now()); err != nil {
+	archive := cs.archives.Acquire(id)
+	defer cs.archives.Release(archive)
+	if err := cs.archives.Load(ctx, archive, time.Now()); err != nil {
 		return a, false, errNoReceipts(err)
 	}
-	receipt, err := archive.find(c.ID)
+	receipt, err := archive.Find(c.ID)
 	if err != nil {
 		return a, false, errNoReceipts(err)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/engine/receipts"
 	"github.com/limpet-games/limpet/test/support/memstore"
 	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
@@ -59,6 +60,8 @@ var durableKinds = map[string]rooms.Durability{"checkpoint": rooms.Checkpoint(ti
 
 // bankCluster is hosts of banks on one store, in a bubble.
 type bankCluster struct {
+	maxArchiveBytes int64 // 0 for the default
+
 	t     *testing.T
 	store *memstore.Store
 	kind  rooms.Kind
@@ -97,8 +100,10 @@ func (c *bankCluster) start() *bankHost {
 		return nil
 	})
 	c.hosts++
+	cfg := testConfig(conn, directory.NodeID(fmt.Sprintf("h%d#1", c.hosts)), []rooms.Kind{c.kind})
+	cfg.maxArchiveBytes = c.maxArchiveBytes
 	var err error
-	if h.Host, err = newRouted(testConfig(conn, directory.NodeID(fmt.Sprintf("h%d#1", c.hosts)), []rooms.Kind{c.kind})); err != nil {
+	if h.Host, err = newRouted(cfg); err != nil {
 		c.t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -181,7 +186,7 @@ func TestBusyRoomKeepsItsKeys(t *testing.T) {
 		answers := a.tellAll(n, "add")
 		a.fail("all")
 		b := c.start().open()
-		time.Sleep(receiptsFor - time.Minute)
+		time.Sleep(receipts.KeptFor - time.Minute)
 		for key := 1; key <= n; key += 37 {
 			b.wantAnswer(key, "add", answers[key])
 		}
@@ -190,7 +195,7 @@ func TestBusyRoomKeepsItsKeys(t *testing.T) {
 		}
 
 		time.Sleep(2 * time.Minute)
-		if size := b.archives.bytes.Load(); size != 0 {
+		if size := b.archives.Bytes(); size != 0 {
 			t.Errorf("%d bytes of expired keys are in memory", size)
 		}
 		b.wantAnswer(n, "add", answers[n]) // the newest stay
@@ -203,8 +208,8 @@ func TestBusyRoomKeepsItsKeys(t *testing.T) {
 // TestFullArchiveRefusesNewKeys: large answers are kept whole, and new keys wait for old ones to expire.
 func TestFullArchiveRefusesNewKeys(t *testing.T) {
 	inBankCluster(t, durableKinds, func(t *testing.T, c *bankCluster) {
+		c.maxArchiveBytes = 2 << 20
 		h := c.start().open()
-		h.archives.maxRoomBytes = 2 << 20
 		answers := []string{""}
 		for len(answers) < 100 {
 			answer, err := h.tell(len(answers), "large")
@@ -226,7 +231,7 @@ func TestFullArchiveRefusesNewKeys(t *testing.T) {
 		if answer, err := h.Commands.Send(t.Context(), bankRoom, actor.Command{}); err != nil || string(answer) != fmt.Sprint(next) {
 			t.Errorf("a command without a key is answered %q, %v", answer, err)
 		}
-		time.Sleep(receiptsFor + time.Minute)
+		time.Sleep(receipts.KeptFor + time.Minute)
 		h.wantAnswer(next, "add", fmt.Sprint(next+1))
 	})
 }
@@ -325,7 +330,7 @@ func TestKeysSurviveALongOutageBeforeARollback(t *testing.T) {
 		before := c.store.Snapshot()
 		a.wantAnswer(1, "close", "1")
 		a.fail("all")
-		time.Sleep(3 * archiveLinger)
+		time.Sleep(3 * receipts.Linger)
 		c.store.Rollback(before)
 		a.fail("")
 		time.Sleep(5 * time.Second)

@@ -6,8 +6,13 @@ import (
 	"errors"
 	"time"
 
+	"github.com/rs/zerolog"
+
+	"github.com/limpet-games/limpet/rooms/internal/engine/claimer"
 	"github.com/limpet-games/limpet/rooms/internal/engine/quarantine"
+	"github.com/limpet-games/limpet/rooms/internal/engine/receipts"
 	"github.com/limpet-games/limpet/rooms/internal/engine/reminder"
+	"github.com/limpet-games/limpet/rooms/internal/engine/storehealth"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -15,61 +20,39 @@ import (
 // Records reads and writes what the store has of rooms that no host runs. It batches its calls with the host's own, and guards
 // them against rollbacks. Its methods are safe for concurrent use.
 type Records struct {
-	claims    *claimer
-	archives  *receiptArchives
+	*claimer.Claimer
+	health    *storehealth.Monitor
+	table     *roomTable
+	log       zerolog.Logger
+	archives  *receipts.Archives
 	reminders *reminders
 }
 
 // Recovered returns an error while hosts restore what the store has lost.
 func (s *Records) Recovered() error {
-	_, err := s.claims.gate.pass()
+	_, err := s.health.Gate.Pass()
 	return err
 }
 
 // NewNonce returns the nonce for a new claim.
-func (*Records) NewNonce() snapshot.Nonce { return newNonce() }
+func (*Records) NewNonce() snapshot.Nonce { return claimer.NewNonce() }
 
-// Load is that of snapshot.Store, for one room.
-func (s *Records) Load(ctx context.Context, id wire.RoomID) (snapshot.LoadResult, error) {
-	return s.claims.loads.Do(ctx, id)
-}
-
-// LoadLatest is like Load, but returns a room or tombstone, or one error. The claim is zero if there is neither.
-func (s *Records) LoadLatest(ctx context.Context, id wire.RoomID) (snapshot.LoadResult, error) {
-	return s.claims.loadLatest(ctx, id)
-}
-
-// HandOff is that of snapshot.Store, for one room.
-func (s *Records) HandOff(ctx context.Context, req snapshot.HandOffRequest) (snapshot.HandOffResult, error) {
-	return s.claims.handOffs.Do(ctx, req)
-}
-
-// Release releases a crashed host's claim in the background.
-func (s *Records) Release(c snapshot.Claim) {
-	cl := s.claims
-	cl.table.running.Go(func() {
-		ctx, cancel := context.WithTimeout(cl.table.runCtx(), storeTimeout)
+// ReleaseSoon releases a crashed host's claim in the background.
+func (s *Records) ReleaseSoon(c snapshot.Claim) {
+	s.table.running.Go(func() {
+		ctx, cancel := context.WithTimeout(s.table.runCtx(), storeTimeout)
 		defer cancel()
-		if err := cl.release(ctx, c); err != nil {
-			cl.log.Debug().Err(err).Str("room", string(c.Room)).Msg("failed to release the claim of a crashed host")
+		if err := s.Release(ctx, c); err != nil {
+			s.log.Debug().Err(err).Str("room", string(c.Room)).Msg("failed to release the claim of a crashed host")
 		}
 	})
 }
 
-// Close makes one attempt to write a tombstone. result is the store's response, if err is nil.
-func (s *Records) Close(ctx context.Context, c snapshot.Claim) (result, err error) {
-	result, err = s.claims.closes.Do(ctx, snapshot.CloseRequest{Claim: c})
-	if err == nil && result == nil && !snapshot.IsAside(c.Room) {
-		s.claims.recentWrites.addTombstone(c, nil)
-	}
-	return result, err
-}
-
 // CloseLost writes the tombstone of a room of which the store has no record. Its error is meant for a response.
 func (s *Records) CloseLost(ctx context.Context, id wire.RoomID) error {
-	g, err := s.claims.claim(ctx, snapshot.ClaimRequest{Room: id, Mode: wire.ModeCreate})
+	g, err := s.Claim(ctx, snapshot.ClaimRequest{Room: id, Mode: wire.ModeCreate})
 	if err == nil {
-		err = s.claims.tombstone(ctx, g.Claim)
+		err = s.Tombstone(ctx, g.Claim)
 	}
 	switch {
 	case errors.Is(err, snapshot.ErrExists):
@@ -86,7 +69,7 @@ func (s *Records) ClearFailures(ctx context.Context, c snapshot.Claim, note []by
 	if !needed {
 		return err
 	}
-	result, err := s.claims.notes.Do(ctx, req)
+	result, err := s.Note(ctx, req)
 	return cmp.Or(err, result)
 }
 
@@ -100,8 +83,8 @@ func (s *Records) Remind(ctx context.Context, c snapshot.Claim, at time.Time) er
 // KeepReceipts archives the idempotency keys of a room that is about to be closed, unless they have expired because the room
 // was unused for so long.
 func (s *Records) KeepReceipts(ctx context.Context, l snapshot.LoadResult, unused time.Duration) error {
-	if unused >= receiptsFor {
+	if unused >= receipts.KeptFor {
 		return nil
 	}
-	return s.archives.writeStored(ctx, l)
+	return s.archives.WriteStored(ctx, l)
 }

@@ -17,8 +17,10 @@ import (
 	"github.com/limpet-games/limpet/internal/base/sys/timer"
 	"github.com/limpet-games/limpet/internal/base/sys/version"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/engine/claimer"
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
 	"github.com/limpet-games/limpet/rooms/internal/engine/reminder"
+	"github.com/limpet-games/limpet/rooms/internal/engine/storehealth"
 	"github.com/limpet-games/limpet/rooms/internal/engine/tasks"
 	"github.com/limpet-games/limpet/rooms/internal/save/batch"
 	"github.com/limpet-games/limpet/rooms/internal/save/recentwrites"
@@ -42,31 +44,31 @@ type reminders struct {
 	clock   *clock.Clock
 	kinds   map[string]*rooms.Kind
 	table   *roomTable
-	health  *StoreHealth
+	health  *storehealth.Monitor
 	starter roomStarter
-	loads   *batch.Batcher[wire.RoomID, snapshot.LoadResult]
+	claims  *claimer.Claimer
 
 	build         string // of this program
 	runner        *tasks.Runner
 	store         snapshot.Reminders
-	polls, writes *rejections
+	polls, writes *storehealth.Rejections
 	writer        *reminder.Writer
 	slots         chan struct{} // one for each room that is looked up or started
 	background    backgroundRooms
 }
 
-func newReminders(cfg *Config, clock *clock.Clock, kinds map[string]*rooms.Kind, table *roomTable, health *StoreHealth,
-	rewrites *recentwrites.Scheduler, starter roomStarter, loads *batch.Batcher[wire.RoomID, snapshot.LoadResult]) *reminders {
+func newReminders(cfg *Config, clock *clock.Clock, kinds map[string]*rooms.Kind, table *roomTable, health *storehealth.Monitor,
+	rewrites *recentwrites.Scheduler, starter roomStarter, claims *claimer.Claimer) *reminders {
 	m := &reminders{
-		cfg: cfg, log: cfg.Log, clock: clock, kinds: kinds, table: table, health: health, starter: starter, loads: loads,
+		cfg: cfg, log: cfg.Log, clock: clock, kinds: kinds, table: table, health: health, starter: starter, claims: claims,
 		store: cfg.Store, slots: make(chan struct{}, cfg.maxReminded),
 	}
-	m.polls = newRejections(cfg.Log, "store rejects polls for reminders: alarms of unloaded rooms do not fire")
+	m.polls = storehealth.NewRejections(cfg.Log, "store rejects polls for reminders: alarms of unloaded rooms do not fire")
 	m.background.maxRooms, m.background.all = cfg.MaxRooms, map[*room]*expiry{}
 	m.build = cmp.Or(cfg.build, version.Build())
-	m.writes = newRejections(cfg.Log, "store rejects reminders: rooms with new alarms, tasks or messages are not saved")
+	m.writes = storehealth.NewRejections(cfg.Log, "store rejects reminders: rooms with new alarms, tasks or messages are not saved")
 	m.writer = reminder.NewWriter(reminder.WriterConfig{
-		Store: m.store, Now: m.now, Outage: health.shards.Load, Rewrites: rewrites, Backoff: storeBackoff, Noted: m.writes.note,
+		Store: m.store, Now: m.now, Outage: health.Shards, Rewrites: rewrites, Backoff: batch.Backoff, Noted: m.writes.Note,
 	})
 	m.runner = tasks.NewRunner(tasks.Config{
 		Kinds: kinds, Withhold: cfg.WithholdTask, Reminders: m.writer, Context: table.runCtx, Go: table.running.Go,
@@ -95,7 +97,7 @@ func (m *reminders) run(ctx context.Context) error {
 		wait := remindInterval
 		// After an outage or a rollback, hosts need time to renew or rewrite their reminders and rooms. A store that
 		// keeps failing briefly does not extend that pause.
-		switch stable := m.health.unchangedFor(remindAhead); {
+		switch stable := m.health.UnchangedFor(remindAhead); {
 		case m.health.UnavailableForAll():
 		case !stable && paused <= remindAhead+remindInterval:
 			paused += wait
@@ -165,15 +167,15 @@ func (m *reminders) takeDue(ctx context.Context, k *rooms.Kind) (full bool) {
 	call, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	due, err := m.store.TakeDue(call, k.Name, m.now(), m.now().Add(remindAhead), free)
-	m.polls.note(err)
+	m.polls.Note(err)
 	m.cfg.Background.Started(len(due))
 	for _, r := range due {
-		if m.health.downFor(r.Room) { // it becomes due again
+		if m.health.DownFor(r.Room) { // it becomes due again
 			continue
 		}
 		m.slots <- struct{}{}
 		m.table.running.Go(func() {
-			over := m.writer.Current(&r) && m.resume(ctx, r) && m.health.trusts(r.Room)
+			over := m.writer.Current(&r) && m.resume(ctx, r) && m.health.Trusts(r.Room)
 			<-m.slots
 			if over {
 				m.runner.Finish(ctx, k, r, slog.New(zerolog.NewSlogHandler(m.log.Hook(tag{room: r.Room}))))
@@ -192,7 +194,7 @@ func (m *reminders) resume(ctx context.Context, rem snapshot.Reminder) (over boo
 	}
 	switch {
 	case errors.Is(stored.Err, snapshot.ErrNoRoom):
-		return !m.health.loss.isLost() // a restore of its shard may bring the room back
+		return !m.health.Loss.IsLost() // a restore of its shard may bring the room back
 	case stored.Claim.Incarnation == 0: // the store returned no result for this room
 		return false
 	case stored.Closed, stored.Claim.Incarnation != rem.Incarnation:
@@ -222,7 +224,7 @@ func (m *reminders) locate(ctx context.Context, id wire.RoomID) {
 // incarnation may have just rolled back, so load retries once hosts have had time to notice.
 func (m *reminders) load(ctx context.Context, rem snapshot.Reminder) (snapshot.LoadResult, bool) {
 	for first := true; ; first = false {
-		got, err := m.loads.Do(ctx, rem.Room)
+		got, err := m.claims.Load(ctx, rem.Room)
 		if err != nil {
 			return snapshot.LoadResult{}, false
 		}
@@ -230,7 +232,7 @@ func (m *reminders) load(ctx context.Context, rem snapshot.Reminder) (snapshot.L
 			return got, true
 		}
 		if !first {
-			return got, m.health.trusts(rem.Room)
+			return got, m.health.Trusts(rem.Room)
 		}
 		retry.Sleep(ctx, m.cfg.LeaseTTL)
 	}
@@ -277,4 +279,9 @@ func (m *reminders) startSoon(id wire.RoomID) {
 		})
 	default:
 	}
+}
+
+// CheckReminders returns the store's error while it keeps rejecting the writes or polls of reminders, and otherwise nil.
+func (h *Host) CheckReminders() error {
+	return cmp.Or(h.reminders.writes.Check(), h.reminders.polls.Check())
 }

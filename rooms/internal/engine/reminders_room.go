@@ -32,7 +32,7 @@ func (r *room) ReminderAskedAt() time.Time { return r.reminded.AskedAt(r.actor, 
 // remindLater schedules the reminder of an unloading room, ahead of its last save.
 func (r *room) remindLater() {
 	write := r.reminded.Unload(r.forReminder())
-	if write == nil || r.host.Health.unavailableFor(r.id) {
+	if write == nil || r.host.Health.UnavailableFor(r.id) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.ctx), reminder.LastTimeout)

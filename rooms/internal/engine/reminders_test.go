@@ -14,6 +14,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/engine/lossguard"
 	"github.com/limpet-games/limpet/rooms/internal/save"
 	"github.com/limpet-games/limpet/test/support/memstore"
 	"github.com/limpet-games/limpet/test/support/methods"
@@ -130,7 +131,7 @@ func TestTasksSurviveRollback(t *testing.T) {
 					c.service.leave(false)
 					c.wantReported("1")
 					if name == "everything" {
-						time.Sleep(comeBackWithin)
+						time.Sleep(lossguard.ComeBackWithin)
 					}
 					if n := h.reminders.writer.Len(); n != 0 {
 						t.Errorf("%d reminders stay in memory", n)

@@ -3,7 +3,6 @@ package engine
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/snapshot"
@@ -19,35 +18,20 @@ func (h *Host) loadOrRepair(ctx context.Context, k rooms.Kind, g grant) (*room, 
 		r, err := h.loadWithoutFailedCalls(k, g)
 		entry, damaged := damageOf(err)
 		if err == nil {
-			h.Health.loss.loaded(ctx, g.Claim.Room)
+			h.Health.Loss.Loaded(ctx, g.Claim.Room)
 		}
-		if !damaged || !h.Health.loss.mayMend(ctx, g.Claim.Room, entry) {
+		if !damaged || !h.Health.Loss.MayMend(ctx, g.Claim.Room, entry) {
 			return r, err
 		}
 		h.log.Error().Err(err).Str("room", string(g.Claim.Room)).Uint64("epoch", uint64(g.Claim.Epoch)).
 			Uint64("entry", entry).
 			Msg("stored room is damaged: setting the damaged part aside and restoring the state before it")
 		h.metrics.repaired(entry)
-		if g.ClaimResult, err = h.claims.repair(ctx, g.Claim, entry, err); err != nil {
+		if g.ClaimResult, err = h.claims.Repair(ctx, g.Claim, entry, err); err != nil {
 			return nil, err
 		}
 	}
 	return h.loadWithoutFailedCalls(k, g)
-}
-
-// repair asks the store to set the damaged part aside.
-func (cl *claimer) repair(ctx context.Context, c snapshot.Claim, entry uint64, found error) (snapshot.ClaimResult, error) {
-	res, err := cl.cfg.Store.Mend(ctx, []snapshot.MendRequest{{Claim: c, Entry: entry}})
-	if err == nil {
-		err = res[0].Err
-	}
-	switch {
-	case errors.Is(err, snapshot.ErrMissing):
-		return snapshot.ClaimResult{}, fmt.Errorf("%w, and there is no older checkpoint", found)
-	case err != nil:
-		return snapshot.ClaimResult{}, fmt.Errorf("set aside damaged data (%w): %w", found, err)
-	}
-	return snapshot.ClaimResult{Claim: c, Data: res[0].Data, Journal: res[0].Journal, Damage: res[0].Damage}, nil
 }
 
 // damageOf reports whether a load failed because stored data is corrupt, and from which journal entry on. An intact

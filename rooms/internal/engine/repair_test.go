@@ -46,12 +46,12 @@ func giveUp(t *testing.T, h *node, room wire.RoomID) {
 	t.Helper()
 	for range 2 {
 		_, err := h.Activate(t.Context(), room, wire.ModeJoin, 0)
-		if loss := h.Health.CheckLoss(); err == nil || loss == nil || !strings.Contains(loss.Error(), string(room)) {
+		if loss := h.Health.Loss.Check(); err == nil || loss == nil || !strings.Contains(loss.Error(), string(room)) {
 			t.Fatalf("the activation ends with %v, and the loss is %v", err, loss)
 		}
 		time.Sleep(brokenPause)
 	}
-	if err := cmp.Or(h.Health.AcceptLoss(t.Context()), h.Health.CheckLoss()); err != nil {
+	if err := cmp.Or(h.Health.Loss.Accept(t.Context()), h.Health.Loss.Check()); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/base/cluster/clock"
 	"github.com/limpet-games/limpet/internal/base/cluster/history"
+	"github.com/limpet-games/limpet/rooms/internal/engine/claimer"
 	"github.com/limpet-games/limpet/rooms/internal/engine/quarantine"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -23,17 +24,17 @@ type replays struct {
 	quarantine *quarantine.Table
 	clock      *clock.Clock
 	table      *roomTable
-	claims     *claimer
+	claims     *claimer.Claimer
 }
 
-func newReplays(cfg *Config, q *quarantine.Table, clock *clock.Clock, table *roomTable, claims *claimer) *replays {
+func newReplays(cfg *Config, q *quarantine.Table, clock *clock.Clock, table *roomTable, claims *claimer.Claimer) *replays {
 	return &replays{cfg: cfg, quarantine: q, clock: clock, table: table, claims: claims}
 }
 
 func (p *replays) release(c snapshot.Claim, to *directory.Node) error {
 	ctx, cancel := context.WithTimeout(p.table.runCtx(), storeTimeout)
 	defer cancel()
-	if err := p.claims.release(ctx, c); err != nil {
+	if err := p.claims.Release(ctx, c); err != nil {
 		p.cfg.Log.Warn().Err(err).Str("room", string(c.Room)).Msg("failed to release a room to another build")
 		return errNotPassedOn
 	}

@@ -139,7 +139,7 @@ func (h *Host) prepare(k rooms.Kind, c snapshot.Claim, from startState, now time
 		Journal: from.journal.Entries, JournalBase: from.journal.Base, Progress: from.progress.note,
 		Cooldowns: h.Supervisor.quarantine.CooldownsOf(c.Room), Survived: h.survivalReporter(kind, c.Room),
 		Rewind: h.Supervisor.quarantine.RewindOf(c.Room), Aliases: &h.metrics.kinds[k.Name].aliases,
-		Calls: p.calls, PerUser: h.Versions.perUser, Build: h.Supervisor.quarantine.Build(),
+		Calls: p.calls, PerUser: h.Versions.PerUser, Build: h.Supervisor.quarantine.Build(),
 		WasStored: from.seq > 0, Lost: &p.lost, Builds: h.builds, HidesOutages: h.cfg.Nodes != nil, Pulses: h.cfg.Nodes != nil,
 	}, now)
 	p.moved = h.holdMoved(k, c, from, len(p.lost) > 0)
@@ -179,7 +179,7 @@ func (h *Host) begin(k rooms.Kind, g grant, p prepared, from startState, now tim
 		return nil, err
 	}
 	r = &room{
-		host: h, id: g.Claim.Room, kind: h.kinds[k.Name], claim: g.Claim, holder: g.holder,
+		host: h, id: g.Claim.Room, kind: h.kinds[k.Name], claim: g.Claim, holder: g.Lease,
 		metrics: h.metrics.kinds[k.Name],
 		box:     mailbox.New[event, inputSender](&h.table.queue, k.Mailbox, h.cfg.MailboxBytes, k.MaxMembers),
 		done:    make(chan struct{}),
@@ -193,7 +193,7 @@ func (h *Host) begin(k rooms.Kind, g grant, p prepared, from startState, now tim
 	if hadReminder && (!g.Created || from.body != nil) { // a previous instance may have left it
 		r.reminded.MayBeStale()
 	}
-	r.suspended = time.Duration(h.heartbeat.slept.Load())
+	r.suspended = h.Health.Suspended()
 	if from.body != nil || len(from.journal.Entries) > 0 {
 		r.origin, r.restoredAge = OriginRestored, from.age
 	}

@@ -18,13 +18,13 @@ const (
 	auditPause    = 50 * time.Millisecond // between the calls of one, so that it does not hold up the rooms
 )
 
-// audit periodically stops the instances that have lost their claim, until ctx is done. An operator can close a room in
+// auditClaims periodically stops the instances that have lost their claim, until ctx is done. An operator can close a room in
 // the store while its host is unreachable, and an instance that writes nothing would never notice.
-func (cl *claimer) audit(ctx context.Context) error {
+func (h *Host) auditClaims(ctx context.Context) error {
 	for retry.Sleep(ctx, auditInterval) {
-		for part := range slices.Chunk(cl.table.all(), batch.MaxSize) {
-			if err := cl.stopFenced(ctx, part); err != nil {
-				cl.log.Debug().Err(err).Msg("failed to check claims")
+		for part := range slices.Chunk(h.table.all(), batch.MaxSize) {
+			if err := h.stopFenced(ctx, part); err != nil {
+				h.log.Debug().Err(err).Msg("failed to check claims")
 				break
 			}
 			retry.Sleep(ctx, auditPause)
@@ -34,14 +34,14 @@ func (cl *claimer) audit(ctx context.Context) error {
 }
 
 // stopFenced notifies each instance whose claim the store has replaced or closed.
-func (cl *claimer) stopFenced(ctx context.Context, part []*room) error {
+func (h *Host) stopFenced(ctx context.Context, part []*room) error {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	claims := make([]snapshot.Claim, len(part))
 	for i, r := range part {
 		claims[i] = r.claim
 	}
-	errs, err := cl.cfg.Store.Check(ctx, claims)
+	errs, err := h.cfg.Store.Check(ctx, claims)
 	for i, r := range part {
 		if i < len(errs) && errors.Is(errs[i], snapshot.ErrFenced) {
 			r.post(event{kind: evFenced})
@@ -52,9 +52,9 @@ func (cl *claimer) stopFenced(ctx context.Context, part []*room) error {
 
 // revalidateAll moves the claim of each live instance to a newly taken lease. Instances that have lost their claim
 // stop. After an error some results are unknown; retrying is safe.
-func (cl *claimer) revalidateAll(ctx context.Context, under snapshot.Holder) error {
-	for part := range slices.Chunk(cl.table.all(), batch.MaxSize) {
-		if err := cl.revalidate(ctx, part, under, (*room).fenceNow); err != nil {
+func (h *Host) revalidateAll(ctx context.Context, under snapshot.Holder) error {
+	for part := range slices.Chunk(h.table.all(), batch.MaxSize) {
+		if err := h.revalidate(ctx, part, under, (*room).fenceNow); err != nil {
 			return err
 		}
 	}
@@ -62,7 +62,7 @@ func (cl *claimer) revalidateAll(ctx context.Context, under snapshot.Holder) err
 }
 
 // revalidate is like revalidateAll, for some instances. It calls fenced for those that have lost their claim.
-func (cl *claimer) revalidate(ctx context.Context, part []*room, under snapshot.Holder, fenced func(*room)) error {
+func (h *Host) revalidate(ctx context.Context, part []*room, under snapshot.Holder, fenced func(*room)) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	reqs := make([]snapshot.HoldRequest, len(part))
@@ -70,11 +70,11 @@ func (cl *claimer) revalidate(ctx context.Context, part []*room, under snapshot.
 		reqs[i] = snapshot.HoldRequest{Claim: r.claim, Holder: under}
 	}
 	fault.Point("hold.before")
-	errs, err := cl.cfg.Store.Hold(ctx, reqs)
+	errs, err := h.cfg.Store.Hold(ctx, reqs)
 	fault.Point("hold.done")
 	for _, r := range part {
 		if r.hasEnded() { // the call may have undone the release of its claim
-			cl.recentWrites.kept.RepeatNow(r.id)
+			h.claims.Recent.RepeatNow(r.id)
 		}
 	}
 	if err == nil && len(errs) != len(reqs) {

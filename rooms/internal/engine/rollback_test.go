@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -159,14 +160,14 @@ func TestStoredRoomIsClosedOnlyAfterItIsRestored(t *testing.T) {
 		time.Sleep(time.Second)
 		w.mem.Rollback(before)
 		until(w.T, "the rollback is noticed", func() bool {
-			_, err := w.hosts[0].claims.gate.pass()
+			_, err := w.hosts[0].Health.Gate.Pass()
 			return err != nil
 		})
 		if err := w.hosts[0].admin().CloseStoredWithoutCopy(w.Context(), because(ledger, "over")); err != nil {
 			w.Fatal(err)
 		}
 		time.Sleep(6 * time.Second)
-		if l, err := w.hosts[0].claims.loadLatest(w.Context(), ledger); err != nil || !l.Closed {
+		if l, err := w.hosts[0].claims.LoadLatest(w.Context(), ledger); err != nil || !l.Closed {
 			w.Errorf("the room has returned: %+v, %v", l.Claim, err)
 		}
 	})
@@ -186,7 +187,7 @@ func TestQuietRoomRepeatsItsCheckpointIfRollbacksCanGoUnnoticed(t *testing.T) {
 		w.write(h, "first")
 		w.mem.Rollback(before)
 		w.wantStored("first")
-		if h.Health.shaken.Load() != nil {
+		if !h.Health.UnchangedFor(math.MaxInt64) {
 			t.Fatal("the rollback has lost a heartbeat")
 		}
 		last := w.mem.saved(ledger).Data
@@ -250,7 +251,7 @@ func TestStoredRoomStaysClosedAfterARollback(t *testing.T) {
 				}
 				lose(w.mem, before)
 				time.Sleep(6 * time.Second)
-				if l, err := w.hosts[0].claims.loadLatest(w.Context(), ledger); err != nil || !l.Closed {
+				if l, err := w.hosts[0].claims.LoadLatest(w.Context(), ledger); err != nil || !l.Closed {
 					w.Errorf("the room has returned: %+v, %v", l.Claim, err)
 				}
 			})
@@ -287,7 +288,7 @@ func TestTicketWaitsForRecovery(t *testing.T) {
 		w.hosts[2].store.fail(errDown)
 		w.mem.Rollback(before)
 		until(w.T, "the rollback is noticed", func() bool {
-			_, err := w.hosts[0].claims.gate.pass()
+			_, err := w.hosts[0].Health.Gate.Pass()
 			return err != nil
 		})
 		time.AfterFunc(100*time.Millisecond, func() { w.hosts[2].store.fail(nil) })
@@ -337,7 +338,7 @@ func TestRollbackAndOutage(t *testing.T) {
 			w.hosts[0].store.fail(nil)
 			w.hosts[1].store.fail(nil)
 			time.AfterFunc(time.Second, func() { w.hosts[2].store.fail(nil) })
-			until(w.T, "the host has a lease", w.hosts[0].Health.Leased)
+			until(w.T, "the host has a lease", w.hosts[0].lease.Granted)
 			w.visit(w.hosts[0], "third")
 			w.wantStored("first", "second", "third")
 		})

@@ -34,7 +34,7 @@ type room struct {
 	box         *eventBox
 	metrics     *kindMetrics
 	began       time.Time
-	lastUsed    wire.Incarnation // for its mark, in unused_marks.go; 0 if it gets none
+	lastUsed    wire.Incarnation // see claimer.Start
 	createdBy   directory.NodeID // the node whose matchmaking created it, or ""
 	ctx         context.Context  // done when the instance must end
 	cancel      context.CancelCauseFunc

@@ -7,6 +7,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/engine/claim"
+	"github.com/limpet-games/limpet/rooms/internal/engine/storehealth"
 	"github.com/limpet-games/limpet/rooms/internal/save"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -17,10 +18,10 @@ import (
 // newSaves returns the service that saves the host's rooms.
 func (h *Host) newSaves() *save.Service {
 	cfg, writer := &h.cfg, h.cfg.Writer
-	writer.OnState = func(up bool) { h.Health.setDown(&h.Health.writerDown, !up) }
+	writer.OnState = h.Health.SavesAnswered
 	return save.New(save.Config{
 		Store: cfg.Store, Kinds: h.kinds, Writer: writer, CheckpointBytes: cfg.CheckpointBytes,
-		Rewrites: h.rewrites, RepeatDelay: cfg.beatInterval(),
+		Rewrites: h.rewrites, RepeatDelay: storehealth.BeatInterval(cfg.LeaseTTL),
 		Repeat: func(id wire.RoomID) {
 			if r := h.table.find(id); r != nil {
 				r.save.RequestRepeat()
@@ -61,10 +62,10 @@ func (r *room) PostSaved(err error) {
 // StoreDown implements save.Owner.
 func (r *room) StoreDown() bool {
 	health := r.host.Health
-	if !health.down.Load() {
+	if !health.Down() {
 		return false
 	}
-	return health.downFor(r.id) || (r.AwaitsReminder() && health.shards.Load().HasReminder(r.id))
+	return health.DownFor(r.id) || (r.AwaitsReminder() && health.Shards().HasReminder(r.id))
 }
 
 // AnnounceAcks implements save.Owner.
@@ -155,8 +156,8 @@ func (r *room) storeFirst(req snapshot.SaveRequest) error {
 
 // lastSave stores a room that stops, and waits for the result.
 func (r *room) lastSave(c snapshot.Claim) error {
-	if r.host.Health.bypassed.Load() {
+	if r.host.Health.Bypassed() {
 		return errors.New("store is unreachable")
 	}
-	return r.save.SaveLast(c, r.host.cfg.SaveTimeout, r.host.claims.recentWrites)
+	return r.save.SaveLast(c, r.host.cfg.SaveTimeout, r.host.claims.Recent)
 }

@@ -134,8 +134,8 @@ func (h *Host) ReportLoad(ctx context.Context, tell func(draining bool, l direct
 		h.table.takeovers.flush(h.cfg.History)
 		h.cfg.History.SettleLag(time.Now())
 		l := h.Load()
-		load := directory.Load{Rooms: clipRooms(l.Rooms), Members: clipMembers(l.Members), Store: h.Health.split.Report()}
-		load.Full = full.now(l.Rooms, h.pressed()) || h.Health.split.InMinority()
+		load := directory.Load{Rooms: clipRooms(l.Rooms), Members: clipMembers(l.Members), Store: h.Health.SplitReport()}
+		load.Full = full.now(l.Rooms, h.pressed()) || h.Health.InMinority()
 		opened := h.cfg.gateOpened()
 		tell(h.Drainer.Draining() || h.cfg.gateHolds(), load)
 		select {

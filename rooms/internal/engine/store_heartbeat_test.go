@@ -202,7 +202,7 @@ func TestLastWriteIsRepeatedUntilItIsIn(t *testing.T) {
 			return nil
 		})
 		req := snapshot.SaveRequest{Claim: snapshot.Claim{Room: "tally/one", Incarnation: 5, Epoch: 9, Nonce: 7}, Seq: 3, Data: []byte("state")}
-		h.claims.recentWrites.AddCheckpoint(req)
+		h.claims.Recent.AddCheckpoint(req)
 		time.Sleep(2 * time.Second)
 		if r := mem.saved("tally/one"); string(r.Data) != "state" || calls != 2 {
 			t.Errorf("after %d calls: %+v", calls, r)
@@ -265,7 +265,7 @@ func TestRoomsKnowThatTheMachineSlept(t *testing.T) {
 				room := h.table.find("tally/one").actor // to be asked once nobody drives it
 				mem.SetClock(func() time.Time { return time.Now().Add(8 * time.Hour) })
 				time.Sleep(2 * time.Second)
-				h.heartbeat.machineWoke(time.Duration(h.heartbeat.slept.Load()) + slept)
+				h.Health.NoteSuspended(h.Health.Suspended() + slept)
 				p.moves(1, 3)
 				p.waitAck(t, 3, 3)
 				h.stop()

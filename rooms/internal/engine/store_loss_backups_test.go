@@ -10,6 +10,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/base/sys/retry"
+	"github.com/limpet-games/limpet/rooms/internal/engine/lossguard"
 	"github.com/limpet-games/limpet/rooms/internal/save/recentwrites"
 	"github.com/limpet-games/limpet/snapshot/storeloss"
 	"github.com/limpet-games/limpet/wire"
@@ -87,7 +88,7 @@ func TestStoreBehindItsBackupWaits(t *testing.T) {
 				h = b.start("b")
 				wantHeld(b.T, h.Host, true)
 				b.hangs.Store(false)
-				if err := h.Health.AcceptLoss(b.Context()); err != nil {
+				if err := h.Health.Loss.Accept(b.Context()); err != nil {
 					b.Fatal(err)
 				}
 				h.stop()
@@ -119,7 +120,7 @@ func TestSilentBucketDelaysOnlyAnEmptyStore(t *testing.T) {
 
 		b.hangs.Store(true)
 		began := time.Now()
-		if wantHeld(b.T, b.start("b").Host, false); time.Since(began) > bucketPatience {
+		if wantHeld(b.T, b.start("b").Host, false); time.Since(began) > lossguard.BucketPatience {
 			b.Errorf("the room has waited for %v", time.Since(began))
 		}
 	})
@@ -138,7 +139,7 @@ func TestFailoverThatLosesTheStampIsNoLoss(t *testing.T) {
 		next := b.start("b")
 		time.Sleep(10 * time.Second)
 		wantHeld(b.T, next.Host, false)
-		if err := h.Health.CheckLoss(); err != nil {
+		if err := h.Health.Loss.Check(); err != nil {
 			b.Error(err)
 		}
 	})

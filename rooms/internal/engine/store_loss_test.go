@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/limpet-games/limpet/rooms/internal/engine/lossguard"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -14,8 +15,8 @@ import (
 func wantHeld(t *testing.T, h *Host, held bool) {
 	t.Helper()
 	_, err := h.Activate(t.Context(), "tally/cold", wire.ModeJoinOrCreate, 0)
-	if (h.Health.CheckLoss() != nil) != held || (err != nil) != held || held && wire.CodeOf(err).Code != wire.CodeRoomBroken {
-		t.Errorf("the activation ends with %v, and the loss is %v; want held: %t", err, h.Health.CheckLoss(), held)
+	if (h.Health.Loss.Check() != nil) != held || (err != nil) != held || held && wire.CodeOf(err).Code != wire.CodeRoomBroken {
+		t.Errorf("the activation ends with %v, and the loss is %v; want held: %t", err, h.Health.Loss.Check(), held)
 	}
 }
 
@@ -31,10 +32,10 @@ func TestLossOfTheStoreOutlastsItsHosts(t *testing.T) {
 
 		second, third := start(t, mem, "b#1", tallyKind()), start(t, mem, "c#1", tallyKind())
 		wantHeld(t, second.Host, true)
-		if err := third.Health.AcceptLoss(t.Context()); err != nil {
+		if err := third.Health.Loss.Accept(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(2 * lossInterval)
+		time.Sleep(2 * lossguard.Interval)
 		wantHeld(t, second.Host, false)
 	})
 }

@@ -6,8 +6,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus/testutil"
+	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/save/recentwrites"
 	"github.com/limpet-games/limpet/snapshot"
 )
@@ -26,9 +27,12 @@ func TestOnlyShortRollbacksCountAsRecoveries(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				mem := newMemStore()
-				h := start(t, mem, "a#1", tallyKind())
+				v, reg := newView(mem), prometheus.NewRegistry()
+				cfg := testConfig(v, "a#1", []rooms.Kind{tallyKind()})
+				cfg.Metrics = reg
+				h := startWith(t, v, cfg)
 				evict := func() {
-					h.claims.recentWrites.AddCheckpoint(snapshot.SaveRequest{Data: make([]byte, recentwrites.MaxBytes)})
+					h.claims.Recent.AddCheckpoint(snapshot.SaveRequest{Data: make([]byte, recentwrites.MaxBytes)})
 				}
 				evict() // too long ago to matter
 				time.Sleep(2 * recentwrites.Window)
@@ -39,14 +43,32 @@ func TestOnlyShortRollbacksCountAsRecoveries(t *testing.T) {
 				}
 				back()
 				time.Sleep(2 * time.Second)
-				losses := testutil.ToFloat64(h.metrics.storeLosses.WithLabelValues(cmp.Or(tc.label, "last_writes")))
-				if waits := h.Health.CheckLoss() != nil; waits != (tc.label != "") {
+				losses := counted(t, reg, "limpet_host_store_losses_total", cmp.Or(tc.label, "last_writes"))
+				if waits := h.Health.Loss.Check() != nil; waits != (tc.label != "") {
 					t.Errorf("rooms wait for a restore: %t", waits)
 				}
-				if got := testutil.ToFloat64(h.metrics.storeRecoveries); losses != 1 || got != tc.want {
+				if got := counted(t, reg, "limpet_host_store_recoveries_total", ""); losses != 1 || got != tc.want {
 					t.Errorf("%v losses and %v recoveries, want 1 and %v", losses, got, tc.want)
 				}
 			})
 		})
 	}
+}
+
+// counted returns the value of a counter that has one label, or none.
+func counted(t *testing.T, from prometheus.Gatherer, name, label string) float64 {
+	t.Helper()
+	families, err := from.Gather()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, f := range families {
+		for _, m := range f.GetMetric() {
+			if f.GetName() == name && (label == "" || m.GetLabel()[0].GetValue() == label) {
+				return m.GetCounter().GetValue()
+			}
+		}
+	}
+	t.Fatalf("there is no counter %s %s", name, label)
+	return 0
 }

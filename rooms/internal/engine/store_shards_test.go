@@ -79,7 +79,7 @@ func TestShardOutageStopsOnlyItsRooms(t *testing.T) {
 		far.moves(1, 1)
 		ringing.input(1, "alarm 1h")
 		time.Sleep(3 * time.Second)
-		if h.Health.Err() == nil || !h.Health.downFor("tally/far") {
+		if h.Health.Err() == nil || !h.Health.DownFor("tally/far") {
 			t.Error("the outage is not reported")
 		}
 		near.moves(1, 3)
@@ -95,7 +95,7 @@ func TestShardOutageStopsOnlyItsRooms(t *testing.T) {
 		store.down.Store(false)
 		for range 300 {
 			time.Sleep(10 * time.Millisecond)
-			if h.Health.downFor("tally/near") {
+			if h.Health.DownFor("tally/near") {
 				t.Fatal("the recovery of the shard pauses a room on another")
 			}
 		}

@@ -44,7 +44,7 @@ func (w *sided) peers() (all []*directory.Node) {
 	for _, h := range w.shown {
 		n := &directory.Node{ID: h.cfg.Node, Role: directory.RoleHost}
 		if !w.older[n.ID] {
-			n.Load.Store = h.Host.Health.split.Report()
+			n.Load.Store = h.Host.Health.SplitReport()
 		}
 		all = append(all, n)
 	}
@@ -59,7 +59,7 @@ func (w *sided) say() (who string) {
 		name := h.cfg.Node.Name()
 		switch {
 		case w.older[h.cfg.Node]: // its build does not look
-		case h.Health.split.InMinority():
+		case h.Health.InMinority():
 			who += strings.ToUpper(name)
 		case h.Health.CheckSplit() != nil:
 			who += name

@@ -35,7 +35,7 @@ func (h *Host) endSuperseded(ctx context.Context, r *room, newer directory.Locat
 	short, cancel := context.WithTimeout(ctx, supersededTimeout)
 	defer cancel()
 	errs, err := h.cfg.Store.Check(short, []snapshot.Claim{r.claim})
-	_, recovering := h.claims.gate.pass() // if so, the newer instance is about to restore its claim
+	_, recovering := h.Health.Gate.Pass() // if so, the newer instance is about to restore its claim
 	if err == nil && recovering == nil && len(errs) == 1 && !errors.Is(errs[0], snapshot.ErrFenced) {
 		return // the claim is valid: the store has lost the other instance
 	}

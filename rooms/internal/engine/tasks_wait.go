@@ -36,7 +36,7 @@ func (h *Host) AwaitTasks(ctx context.Context) (waited bool) {
 // outage, in which the move is refused.
 func (h *Host) awaitTasks(ctx context.Context, limit time.Duration, leaving func() []*room) (waited bool) {
 	end := time.Now().Add(limit)
-	for ; ctx.Err() == nil && !h.Health.unavailable(); waited = true {
+	for ; ctx.Err() == nil && !h.Health.Unavailable(); waited = true {
 		now := time.Now()
 		busy := slices.DeleteFunc(leaving(), func(r *room) bool { return r.hasEnded() || !r.tasks.DelaysMove(now) })
 		switch {

@@ -20,7 +20,7 @@ func watchOf(f *pendingActivation, g *grant) idle.Watch {
 	by := requestOf(f.made).By
 	byLead := by == creator.Transfer && !transfer.IsGroupID(f.made.ID)
 	isProvisional := g.Created && len(f.kind.Names) == 0 && by != creator.Backend && !byLead
-	if isProvisional || f.unusedUnder == g.holder {
+	if isProvisional || f.unusedUnder == g.Lease {
 		return idle.Created()
 	}
 	return idle.Watch{}
@@ -45,10 +45,7 @@ func (r *room) deleteUnused() bool {
 	defer cancel()
 	err := r.storeLeftTasks().Wait(ctx)
 	if err == nil {
-		marker := r.markUnused(ctx)
-		err = r.host.claims.tombstone(ctx, r.claim)
-		// Also after an error: if the outage ends in a rollback, the name would otherwise be state_lost.
-		r.host.claims.recentWrites.addTombstone(r.claim, marker)
+		err = r.host.claims.CloseUnused(ctx, r.claim, r.lastUsed)
 	}
 	if err == nil {
 		r.claimed.On(r.id, claim.Unload)

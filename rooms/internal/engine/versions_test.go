@@ -135,13 +135,13 @@ func TestConfirmIsolatedKinds(t *testing.T) {
 		own.Name = "own"
 		a := startLinkedWith(t, mem, hostA, func(c *Config) { c.Served = []rooms.Kind{own, secondKind()} }, own)
 		child := startLinked(t, mem, hostB, secondKind())
-		if v := a.Versions.Written(*a.Versions.kinds["tally"]); v != 0 {
+		if v := a.Versions.Written(*a.Versions.Kinds()["tally"]); v != 0 {
 			t.Errorf("written in version %d before it is confirmed, want 0", v)
 		}
 		if names, err := a.Versions.Confirm(t.Context()); err != nil || len(names) != 1 || names[0] != "tally" {
 			t.Fatalf("confirmed %v, %v", names, err)
 		}
-		if v := a.Versions.Written(*a.Versions.kinds["tally"]); v != 1 {
+		if v := a.Versions.Written(*a.Versions.Kinds()["tally"]); v != 1 {
 			t.Errorf("written in version %d, want 1", v)
 		}
 		until(t, "the kind's process finds it confirmed", func() bool { return len(child.Versions.Unconfirmed()) == 0 })

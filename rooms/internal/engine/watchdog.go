@@ -178,7 +178,7 @@ func (s *Supervisor) leaveToOthers(r *room) bool {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), storeTimeout)
 	defer cancel()
-	if err := s.claims.release(ctx, r.claim); err != nil {
+	if err := s.claims.Release(ctx, r.claim); err != nil {
 		r.log().Warn().Err(err).Msg("failed to release the claim of a stuck room: restarting it here")
 		return false
 	}

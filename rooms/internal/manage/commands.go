@@ -125,6 +125,9 @@ func (h *Host) describeBalance(s balance.Status) api.BalanceStatus {
 
 // Confirm implements api.Host.
 func (h *Host) Confirm(ctx context.Context) (api.Confirmed, error) {
+	if err := h.Engine.CheckGate(); err != nil {
+		return api.Confirmed{}, err
+	}
 	kinds, err := h.Engine.Versions.Confirm(ctx)
 	return api.Confirmed{Confirmed: append([]string{}, kinds...)}, err
 }

@@ -92,6 +92,7 @@ type retentionHost struct {
 
 func (h retentionHost) StoreUsable() bool                { return h.Health.Usable() }
 func (h retentionHost) StoreStable(d time.Duration) bool { return h.Health.StableFor(d) }
+func (h retentionHost) Release(c snapshot.Claim)         { h.ReleaseSoon(c) }
 func (h retentionHost) ResumeTasks(id wire.RoomID)       { h.StartSoon(id) }
 
 // Inspect treats a room that was never saved as empty.

@@ -69,7 +69,7 @@ func describe(now time.Time, a *actor.Room, d *api.RoomDetail) {
 func (cs *Commands) ShownState(ctx context.Context, o api.RoomOrder) (api.ShownState, error) {
 	return ask(ctx, cs, o.Room, func(now time.Time, l engine.Loop, shown *api.ShownState) (engine.Await, error) {
 		a := l.Actor()
-		if a.Journaled() && !l.Kind().Durability.Degrades() && !cs.cfg.Engine.Health.Leased() {
+		if a.Journaled() && !l.Kind().Durability.Degrades() && !cs.cfg.Engine.Health.Lease.Granted() {
 			return engine.Await{}, engine.ErrWaitsForStore // another host may have the room by now
 		}
 		state, err := a.SharedState(now, wire.MemberID(o.Member))

@@ -16,7 +16,7 @@ func (cs *Commands) Whereabouts(ctx context.Context, id wire.RoomID) (w api.Wher
 	h := cs.cfg.Engine
 	if r, found := h.Find(id); found && !r.HasEnded() {
 		w.Instance = &api.Instance{
-			Epoch: r.Claim().Epoch, Nonce: uint64(r.Claim().Nonce), Unleased: !h.Health.LeaseValid() || !h.Health.Leased(), Changing: r.MayLeave(),
+			Epoch: r.Claim().Epoch, Nonce: uint64(r.Claim().Nonce), Unleased: !h.Health.Lease.Valid() || !h.Health.Lease.Granted(), Changing: r.MayLeave(),
 		}
 	}
 	var err error

@@ -1,4 +1,8 @@
-package engine
+// Package lossguard keeps rooms from starting on a store that lacks confirmed writes, until an operator restores it or accepts
+// the loss. Package storeloss has the record that hosts share about that.
+//
+// A host learns of a loss from its heartbeats, from the newest backup, from a room whose data is damaged, or from the record.
+package lossguard
 
 import (
 	"cmp"
@@ -9,23 +13,41 @@ import (
 	"sync"
 	"time"
 
+	"github.com/rs/zerolog"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/limpet-games/limpet/rooms/internal/save/batch"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/storeloss"
 	"github.com/limpet-games/limpet/wire"
 )
 
 const (
-	// lossInterval is how often a host reads the record of a loss.
-	lossInterval = time.Second
+	// Interval is how often a host reads the record of a loss.
+	Interval = time.Second
 	// lossPatience is how long rooms wait for the first read, so that a damaged table does not stop them all.
 	lossPatience = 5 * time.Second
 )
 
-// storeLoss knows whether the store lacks confirmed writes; see package storeloss. It records the evidence that this host has,
+// Config configures a Guard.
+type Config struct {
+	Store    snapshot.Store
+	LeaseTTL time.Duration
+	// Disposable is set if the store's data is of no value. Its loss then holds no room up.
+	Disposable bool
+	// NewestBackup reads the newest backup of the store. It may be nil.
+	NewestBackup func(context.Context) (storeloss.Backup, error)
+	// Inherited is set after a handover. WholeStore is then the previous process's result of Guard.LastWhole.
+	Inherited  bool
+	WholeStore uint32
+	Log        zerolog.Logger
+}
+
+// Guard knows whether the store lacks confirmed writes. It records the evidence that this host has,
 // and adopts what others have recorded. The host keeps an open record in memory too, because the store may lose that as well.
 // Its methods are safe for concurrent use.
-type storeLoss struct {
-	cfg     *Config
+type Guard struct {
+	cfg     Config
 	store   snapshot.Store // without checkpoint keys
 	wake    chan struct{}  // capacity 1
 	read    chan struct{}  // closed once the record has been read, or after lossPatience
@@ -39,68 +61,69 @@ type storeLoss struct {
 	restored time.Time // when this host has learned that a restore has ended the loss of the current store, or zero
 }
 
-func newStoreLoss(cfg *Config) *storeLoss {
-	l := &storeLoss{cfg: cfg, store: snapshot.Unsealed(cfg.Store), wake: make(chan struct{}, 1), read: make(chan struct{}),
+// New returns a Guard, which lets no room pass until Run runs and it has observed a heartbeat.
+func New(cfg Config) *Guard {
+	l := &Guard{cfg: cfg, store: snapshot.Unsealed(cfg.Store), wake: make(chan struct{}, 1), read: make(chan struct{}),
 		syncing: make(chan struct{}, 1)}
 	l.backups.init(l)
 	return l
 }
 
-// rollback is what a heartbeat has shown.
-type rollback struct {
-	id    uint32    // of the store
-	now   time.Time // by its clock
-	lacks time.Time // of the last heartbeat that it has acknowledged before, or zero
-	// isDeep is set if it lacks heartbeats from longer ago than hosts repeat their writes, and knowsHost if it has any.
-	isDeep, knowsHost bool
+// Heartbeat is what a heartbeat has shown.
+type Heartbeat struct {
+	Store uint32    // its ID
+	Now   time.Time // by its clock
+	Lacks time.Time // of the last heartbeat that it has acknowledged before, or zero
+	// IsDeep is set if it lacks heartbeats from longer ago than hosts repeat their writes, and KnowsHost if it has any.
+	IsDeep, KnowsHost bool
 }
 
-// observe takes the first heartbeat, and each that shows another store or a rollback.
-func (l *storeLoss) observe(r rollback) {
+// Observe takes the first heartbeat, and each that shows another store or a rollback.
+func (l *Guard) Observe(r Heartbeat) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	was, earlier := l.current, l.known.Record
-	if in := l.cfg.Inherited; was == 0 && in != nil {
-		was = in.WholeStore
+	if was == 0 {
+		was = l.cfg.WholeStore
 	}
-	found := storeloss.Record{Store: r.id, Since: r.now, Lacks: r.lacks, Watched: true}
-	if l.current = r.id; was != r.id {
+	found := storeloss.Record{Store: r.Store, Since: r.Now, Lacks: r.Lacks, Watched: true}
+	if l.current = r.Store; was != r.Store {
 		l.known, l.restored = storeloss.Loss{}, time.Time{}
 	}
-	isBack := earlier.IsOpen(was) && earlier.Was == r.id
+	isBack := earlier.IsOpen(was) && earlier.Was == r.Store
 	switch {
-	case was == 0, was == r.id && r.lacks.IsZero(): // the first heartbeat
-	case was != r.id && !isBack:
-		found.Was, found.Older, found.Cause = was, r.knowsHost, "the store has lost its data, or was replaced"
+	case was == 0, was == r.Store && r.Lacks.IsZero(): // the first heartbeat
+	case was != r.Store && !isBack:
+		found.Was, found.Older, found.Cause = was, r.KnowsHost, "the store has lost its data, or was replaced"
 		if earlier.IsOpen(was) {
 			found.Was = earlier.Was
 		}
 		l.addLocked(found)
-	case r.isDeep:
+	case r.IsDeep:
 		found.Older, found.Cause = true, "the store has gone back in time, further than hosts repeat their writes"
 		l.addLocked(found)
-	case r.knowsHost && !isBack:
-		l.backups.repeatStamp(r.lacks)
+	case r.KnowsHost && !isBack:
+		l.backups.repeatStamp(r.Lacks)
 	default: // the heartbeats do not tell how far it has gone back
 		l.backups.compareAgain()
 	}
 	l.signal()
 }
 
-// replaced records that the store was another before this process started.
-func (l *storeLoss) replaced(was uint32) {
+// Replaced records that the store was another before this process started.
+func (l *Guard) Replaced(was uint32) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.addLocked(storeloss.Record{Store: l.current, Was: was, Since: time.Now(), Cause: "the store has lost its data, or was replaced"})
 	l.signal()
 }
 
-func (l *storeLoss) addLocked(found storeloss.Record) {
+func (l *Guard) addLocked(found storeloss.Record) {
 	found.Settled = l.cfg.Disposable
 	l.known.Record = l.known.With(found)
 }
 
-func (l *storeLoss) signal() {
+func (l *Guard) signal() {
 	select {
 	case l.wake <- struct{}{}:
 	default:
@@ -108,36 +131,37 @@ func (l *storeLoss) signal() {
 }
 
 // open returns the record, if the store as a whole awaits a restore.
-func (l *storeLoss) open() (_ storeloss.Record, isOpen bool) {
+func (l *Guard) open() (_ storeloss.Record, isOpen bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.known.Record, l.current != 0 && l.known.IsOpen(l.current)
 }
 
-func (l *storeLoss) isLost() bool {
+// IsLost reports whether the store as a whole awaits a restore.
+func (l *Guard) IsLost() bool {
 	_, isOpen := l.open()
 	return isOpen
 }
 
-// comeBackWithin is how long after a store has taken the place of another a host keeps the writes that the other would lack.
-const comeBackWithin = 10 * time.Minute
+// ComeBackWithin is how long after a store has taken the place of another a host keeps the writes that the other would lack.
+const ComeBackWithin = 10 * time.Minute
 
-// mayComeBack reports whether the earlier store may still end the loss, as after a start of Redis in the wrong directory.
-func (l *storeLoss) mayComeBack(now time.Time) bool {
+// MayComeBack reports whether the earlier store may still end the loss, as after a start of Redis in the wrong directory.
+func (l *Guard) MayComeBack(now time.Time) bool {
 	r, isOpen := l.open()
-	return isOpen && r.Was != 0 && now.Sub(r.Since) < comeBackWithin
+	return isOpen && r.Was != 0 && now.Sub(r.Since) < ComeBackWithin
 }
 
-// isGivenUp reports whether a room that was last seen at an epoch may start anew if the store lacks it, because its loss is
+// IsGivenUp reports whether a room that was last seen at an epoch may start anew if the store lacks it, because its loss is
 // settled. Epochs follow the clock.
-func (l *storeLoss) isGivenUp(seen wire.Epoch) bool {
+func (l *Guard) IsGivenUp(seen wire.Epoch) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.known.Store == l.current && l.known.Settled && time.UnixMilli(int64(seen)).Before(l.known.Since)
 }
 
-// lastWhole returns the ID under which the store last had its data, or 0.
-func (l *storeLoss) lastWhole() uint32 {
+// LastWhole returns the ID under which the store last had its data, or 0.
+func (l *Guard) LastWhole() uint32 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.known.IsOpen(l.current) && l.known.Was != 0 {
@@ -146,9 +170,17 @@ func (l *storeLoss) lastWhole() uint32 {
 	return l.current
 }
 
-// run keeps the record and this host's knowledge alike until ctx is done.
-func (l *storeLoss) run(ctx context.Context) error {
-	tick := time.NewTicker(lossInterval)
+// Run follows the record and the backups until ctx is done.
+func (l *Guard) Run(ctx context.Context) error {
+	var all errgroup.Group
+	all.Go(func() error { return l.follow(ctx) })
+	all.Go(func() error { return l.backups.run(ctx) })
+	return all.Wait()
+}
+
+// follow keeps the record and this host's knowledge alike until ctx is done.
+func (l *Guard) follow(ctx context.Context) error {
+	tick := time.NewTicker(Interval)
 	defer tick.Stop()
 	var failingSince time.Time
 	for {
@@ -184,8 +216,8 @@ var (
 )
 
 // sync adds this host's evidence to the store's table, and then a change unless that is nil. It adopts the result.
-func (l *storeLoss) sync(ctx context.Context, change func(*storeloss.Loss, snapshot.Beat) error) error {
-	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+func (l *Guard) sync(ctx context.Context, change func(*storeloss.Loss, snapshot.Beat) error) error {
+	ctx, cancel := context.WithTimeout(ctx, batch.Timeout)
 	defer cancel()
 	select {
 	case l.syncing <- struct{}{}:
@@ -225,7 +257,7 @@ func (l *storeLoss) sync(ctx context.Context, change func(*storeloss.Loss, snaps
 	return err
 }
 
-func (l *storeLoss) adopt(id uint32, stored storeloss.Loss) {
+func (l *Guard) adopt(id uint32, stored storeloss.Loss) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.current != id || l.cfg.Disposable {
@@ -244,9 +276,8 @@ func (l *storeLoss) adopt(id uint32, stored storeloss.Loss) {
 	l.known = stored
 }
 
-// CheckLoss returns an error that says which rooms wait for a restore, if any do.
-func (s *StoreHealth) CheckLoss() error {
-	l := s.loss
+// Check returns an error that says which rooms wait for a restore, if any do.
+func (l *Guard) Check() error {
 	if r, isOpen := l.open(); isOpen {
 		waiting := "every room that the store lacks waits, also those of new users"
 		if r.Older {
@@ -264,30 +295,29 @@ func (s *StoreHealth) CheckLoss() error {
 }
 
 // waiting returns the damaged rooms that wait for a restore, in order.
-func (l *storeLoss) waiting() []wire.RoomID {
+func (l *Guard) waiting() []wire.RoomID {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.Sorted(slices.Values(l.known.Waiting()))
 }
 
 // Restored returns when a restore has ended a loss that this host has run through, or the zero time.
-func (s *StoreHealth) Restored() time.Time {
-	s.loss.mu.Lock()
-	defer s.loss.mu.Unlock()
-	return s.loss.restored
+func (l *Guard) Restored() time.Time {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.restored
 }
 
-// ReadLoss brings CheckLoss up to date with what other hosts have recorded.
-func (s *StoreHealth) ReadLoss(ctx context.Context) error {
-	if err := s.loss.sync(ctx, nil); err != nil {
+// Read brings Check up to date with what other hosts have recorded.
+func (l *Guard) Read(ctx context.Context) error {
+	if err := l.sync(ctx, nil); err != nil {
 		return wire.Refuse(wire.CodeUnavailable, "read what the store has lost: "+err.Error())
 	}
 	return nil
 }
 
-// AcceptLoss lets all hosts start the rooms that wait for a restore: from the state that they have, or anew.
-func (s *StoreHealth) AcceptLoss(ctx context.Context) error {
-	l := s.loss
+// Accept lets all hosts start the rooms that wait for a restore: from the state that they have, or anew.
+func (l *Guard) Accept(ctx context.Context) error {
 	err := l.sync(ctx, func(loss *storeloss.Loss, beat snapshot.Beat) error {
 		id := storeloss.ID(beat.Mark)
 		if doubt := l.backups.doubt(); doubt != nil && !loss.IsOpen(id) {

@@ -1,10 +1,11 @@
-package engine
+package storehealth
 
 import (
 	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 )
 
 // roundTrips publishes the median duration of the latest heartbeats. Unlike a mean, it ignores stalls of this process.
@@ -14,10 +15,9 @@ type roundTrips struct {
 	next  int
 }
 
-func newRoundTrips(f factory) roundTrips {
-	g := prometheus.NewGauge(prometheus.GaugeOpts{Name: "limpet_store_round_trip_seconds",
+func newRoundTrips(reg prometheus.Registerer) roundTrips {
+	g := promauto.With(reg).NewGauge(prometheus.GaugeOpts{Name: "limpet_store_round_trip_seconds",
 		Help: "Median duration of this host's latest heartbeats to the store, including those that timed out."})
-	f.add(g)
 	return roundTrips{gauge: g}
 }
 

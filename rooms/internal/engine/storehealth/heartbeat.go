@@ -1,4 +1,4 @@
-package engine
+package storehealth
 
 import (
 	"context"
@@ -6,13 +6,15 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/rs/zerolog"
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/limpet-games/limpet/internal/base/cluster/clock"
 	"github.com/limpet-games/limpet/internal/base/cluster/history"
 	"github.com/limpet-games/limpet/internal/base/sys/fault"
+	"github.com/limpet-games/limpet/internal/base/sys/metric"
 	"github.com/limpet-games/limpet/internal/base/sys/timer"
-	"github.com/limpet-games/limpet/rooms/internal/save"
+	"github.com/limpet-games/limpet/rooms/internal/engine/lossguard"
 	"github.com/limpet-games/limpet/rooms/internal/save/recentwrites"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/shard"
@@ -25,21 +27,15 @@ const (
 	beatFailures = 2                      // consecutive failures until durable acks pause
 )
 
-// storeHeartbeat detects a store that has lost this host's writes. The host writes an increasing number. The store
+// heartbeat detects a store that has lost this host's writes. The host writes an increasing number. The store
 // responds with the last number that it has, and with its mark (the store ID). A flushed or replaced store has a
 // different mark. After a restart or Redis failover that lost writes, it has an older number or a different server. In
 // each case package recentwrites repeats the writes, and new claims wait for a while.
-type storeHeartbeat struct {
-	cfg      *Config
-	log      zerolog.Logger
-	clock    *clock.Clock
-	metrics  *metrics
-	table    *roomTable
-	health   *StoreHealth
-	claims   *claimer
-	rewrites *recentwrites.Scheduler
-	saves    *save.Service
-	onLoss   func(what string) // called when the store has lost data, or may have
+type heartbeat struct {
+	health     *Monitor
+	cfg        *Config
+	losses     *prometheus.CounterVec
+	recoveries prometheus.Counter
 
 	n, acked uint64
 	ackedAt  time.Time // by the store's clock
@@ -53,15 +49,31 @@ type storeHeartbeat struct {
 	slept    atomic.Int64 // total machine suspend time at the last check
 }
 
-func (c *Config) beatInterval() time.Duration { return c.LeaseTTL / 4 }
+// BeatInterval returns the time between the heartbeats of a host with the given lease.
+func BeatInterval(leaseTTL time.Duration) time.Duration { return leaseTTL / 4 }
 
-func (b *storeHeartbeat) run(ctx context.Context) error {
+func (b *heartbeat) init(s *Monitor) {
+	reg := s.cfg.Lease.Metrics
+	b.health, b.cfg, b.trips = s, &s.cfg, newRoundTrips(reg)
+	b.recoveries = promauto.With(reg).NewCounter(prometheus.CounterOpts{Name: "limpet_host_store_recoveries_total",
+		Help: "Store data losses recent enough for this host to repeat all its writes."})
+	b.losses = metric.Counters(prometheus.CounterOpts{Name: "limpet_host_store_losses_total", Help: "Data losses detected in the store, by extent."},
+		metric.By("lost", "everything", "old_writes", "last_writes"))
+	if reg != nil {
+		reg.MustRegister(b.losses)
+	}
+}
+
+// StoreID returns the ID of the host's store, or 0 before the first heartbeat.
+func (s *Monitor) StoreID() uint32 { return s.heartbeat.sum.Load() }
+
+func (b *heartbeat) run(ctx context.Context) error {
 	b.slept.Store(int64(clock.Asleep()))
 	rest := time.NewTimer(0)
 	defer rest.Stop()
 	for ctx.Err() == nil {
 		err := b.beat(ctx)
-		wait := timer.Aligned(time.Now(), b.cfg.beatInterval())
+		wait := timer.Aligned(time.Now(), BeatInterval(b.cfg.Lease.TTL))
 		if err == nil {
 			b.failures = 0
 			b.health.setDown(&b.health.beatDown, false)
@@ -73,10 +85,10 @@ func (b *storeHeartbeat) run(ctx context.Context) error {
 			if !partial || b.failures < beatFailures { // the other shards get no extra load
 				wait = beatRetry
 			}
-			b.claims.gate.beatFailed()
+			b.health.Gate.beatFailed()
 			b.health.recordError(err)
 			if b.failures++; b.failures == beatFailures {
-				b.log.Warn().Err(err).Msg("store writes are failing")
+				b.health.log.Warn().Err(err).Msg("store writes are failing")
 				b.health.setDown(&b.health.beatDown, true)
 			}
 		}
@@ -94,7 +106,7 @@ const saveRetryTime = 2 * time.Second
 
 // endShardOutage ends the outage of some shards once their saves have been retried. Until then, those would look like
 // an outage of the whole store.
-func (b *storeHeartbeat) endShardOutage() {
+func (b *heartbeat) endShardOutage() {
 	if !b.health.down.Load() || time.Since(b.failedAt) > saveRetryTime {
 		b.health.setShardOutage(nil)
 	}
@@ -102,7 +114,7 @@ func (b *storeHeartbeat) endShardOutage() {
 
 // beat sends a heartbeat and acts on its result. While some shards are down, it does so for the others, and returns a
 // *shard.Outage.
-func (b *storeHeartbeat) beat(ctx context.Context) error {
+func (b *heartbeat) beat(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
@@ -112,14 +124,14 @@ func (b *storeHeartbeat) beat(ctx context.Context) error {
 	fault.Point("beat.before")
 	sent := time.Now()
 	got, err := b.send(short, b.n)
-	b.followLoad(b.trips.add(time.Since(sent)))
+	b.cfg.RoundTrip(b.trips.add(time.Since(sent)))
 	outage, partial := errors.AsType[*shard.Outage](err)
 	switch {
 	case err == nil:
-		b.machineWoke(clock.Asleep())
+		b.health.NoteSuspended(clock.Asleep())
 	case partial:
 		got = outage.Beat
-		b.claims.gate.beatFailed() // so that this heartbeat does not open it
+		b.health.Gate.beatFailed() // so that this heartbeat does not open it
 	default:
 		return err
 	}
@@ -139,24 +151,25 @@ func (b *storeHeartbeat) beat(ctx context.Context) error {
 		lost = "old_writes"
 	}
 	if got.Mark != b.mark || lost != "" {
-		b.health.loss.observe(rollback{id: storeloss.ID(got.Mark), now: got.Time, lacks: b.ackedAt, isDeep: isDeep, knowsHost: got.Last > 0})
+		b.cfg.Loss.Observe(lossguard.Heartbeat{Store: storeloss.ID(got.Mark), Now: got.Time, Lacks: b.ackedAt, IsDeep: isDeep, KnowsHost: got.Last > 0})
 		b.sum.Store(storeloss.ID(got.Mark))
 	}
-	if lost == "last_writes" && got.Last > 0 && b.rewrites.Covers(b.acked-got.Last) {
-		b.metrics.storeRecoveries.Inc()
+	if lost == "last_writes" && got.Last > 0 && b.cfg.Rewrites.Covers(b.acked-got.Last) {
+		b.recoveries.Inc()
 	}
 	b.n = max(b.n, got.Last) // after a handover, the store has the previous program's count
 	b.mark, b.server, b.acked = got.Mark, got.Server, b.n
 	// If the earlier store comes back, it lacks all that was written meanwhile. So that time does not count, like an outage.
-	isInterim := b.health.loss.mayComeBack(got.Time)
-	if b.ackedAt = got.Time; !isInterim {
-		b.repeated.add(b.n, b.rewrites.Uptime())
+	isInterim := b.cfg.Loss.MayComeBack(got.Time)
+	b.ackedAt = got.Time
+	if !isInterim {
+		b.repeated.add(b.n, b.cfg.Rewrites.Uptime())
 	}
-	b.claims.gate.beat(snapshot.Guard{Process: string(b.cfg.Node), Beat: b.n, Server: b.server}, lost != "")
+	b.health.Gate.beat(snapshot.Guard{Process: string(b.cfg.Lease.Node), Beat: b.n, Server: b.server}, lost != "")
 	if lost != "" {
-		b.onLoss(lost)
+		b.health.storeLost(lost)
 	}
-	b.rewrites.Beat(recentwrites.Heartbeat{Sent: sent, Anonymous: got.Server == "", Rollback: lost != "", Partial: partial || isInterim})
+	b.cfg.Rewrites.Beat(recentwrites.Heartbeat{Sent: sent, Anonymous: got.Server == "", Rollback: lost != "", Partial: partial || isInterim})
 	return err
 }
 
@@ -189,21 +202,24 @@ func (r *repeatedBeats) isBeyond(n uint64) bool { return n < r.before }
 // sleptFrom is the shortest machine suspend that rooms are notified of.
 const sleptFrom = time.Second
 
-// machineWoke wakes the rooms after a machine suspend. The clock has just been set from the store.
-func (b *storeHeartbeat) machineWoke(asleep time.Duration) {
-	if asleep-time.Duration(b.slept.Load()) < sleptFrom {
+// Suspended returns for how long the machine has been suspended since it has started, as of the last heartbeat.
+func (s *Monitor) Suspended() time.Duration { return time.Duration(s.heartbeat.slept.Load()) }
+
+// NoteSuspended updates that. Call it just after the clock has been set from the store.
+func (s *Monitor) NoteSuspended(total time.Duration) {
+	if total-s.Suspended() < sleptFrom {
 		return
 	}
-	b.slept.Store(int64(asleep))
-	b.table.wakeAll()
+	s.heartbeat.slept.Store(int64(total))
+	s.cfg.Changed()
 }
 
 // send sends a heartbeat, and sets the clock from the response.
-func (b *storeHeartbeat) send(ctx context.Context, n uint64) (snapshot.Beat, error) {
+func (b *heartbeat) send(ctx context.Context, n uint64) (snapshot.Beat, error) {
 	sent := time.Now()
-	got, err := b.cfg.Store.Beat(ctx, string(b.cfg.Node), n)
+	got, err := b.cfg.Store.Beat(ctx, string(b.cfg.Lease.Node), n)
 	if err == nil {
-		b.clock.Asked(sent, time.Now(), got.Time)
+		b.cfg.Clock.Asked(sent, time.Now(), got.Time)
 	}
 	return got, err
 }
@@ -212,14 +228,14 @@ func (b *storeHeartbeat) send(ctx context.Context, n uint64) (snapshot.Beat, err
 const lostUnknown = "unknown"
 
 // storeLost reports a data loss.
-func (h *Host) storeLost(what string) {
-	h.Health.shaken.Store(new(time.Now()))
+func (s *Monitor) storeLost(what string) {
+	s.shaken.Store(new(time.Now()))
 	if what == lostUnknown {
-		h.log.Warn().Int("rooms", h.Load().Rooms).Msg("store restarted or failed over: saving all rooms again")
-		h.cfg.recordEvent(history.StoreChanged, "", "saves all rooms again: the store has restarted or has a new primary")
+		s.log.Warn().Int("rooms", s.cfg.Rooms()).Msg("store restarted or failed over: saving all rooms again")
+		s.recordEvent(history.StoreChanged, "saves all rooms again: the store has restarted or has a new primary")
 	} else {
-		h.metrics.storeLosses.WithLabelValues(what).Inc()
-		h.log.Error().Str("lost", what).Int("rooms", h.Load().Rooms).Msg("store lost data: saving all rooms again")
+		s.heartbeat.losses.WithLabelValues(what).Inc()
+		s.log.Error().Str("lost", what).Int("rooms", s.cfg.Rooms()).Msg("store lost data: saving all rooms again")
 		text := "the store has lost its latest writes, after a restart, a restore or a change of primary"
 		switch what {
 		case "everything":
@@ -227,6 +243,6 @@ func (h *Host) storeLost(what string) {
 		case "old_writes":
 			text = "the store has gone back in time"
 		}
-		h.cfg.recordEvent(history.StoreLost, "", "saves all rooms again: "+text)
+		s.recordEvent(history.StoreLost, "saves all rooms again: "+text)
 	}
 }

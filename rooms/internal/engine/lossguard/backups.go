@@ -1,4 +1,4 @@
-package engine
+package lossguard
 
 import (
 	"context"
@@ -13,16 +13,16 @@ import (
 )
 
 const (
-	// bucketPatience is how long after a host's start the rooms of a store that has some wait for the bucket. A host needs
+	// BucketPatience is how long after a host's start the rooms of a store that has some wait for the bucket. A host needs
 	// a good part of that to join its cluster, and to take its lease.
-	bucketPatience = 2 * time.Second
+	BucketPatience = 2 * time.Second
 	bucketTimeout  = 30 * time.Second
 )
 
 // backupCheck compares the store with the newest backup. That shows what the store has lost before this host has started. From
 // then on the heartbeats show it, so the host repeats the stamp after a rollback, like its other writes.
 type backupCheck struct {
-	loss *storeLoss
+	loss *Guard
 	wake chan struct{} // capacity 1
 
 	mu sync.Mutex
@@ -33,9 +33,9 @@ type backupCheck struct {
 	unanswered error           // why the bucket cannot be read, while the store is empty
 }
 
-func (c *backupCheck) init(l *storeLoss) {
+func (c *backupCheck) init(l *Guard) {
 	c.loss, c.wake, c.decided, c.isDue = l, make(chan struct{}, 1), make(chan struct{}), true
-	if !c.isOn() || l.cfg.Inherited != nil { // its predecessor has watched until now
+	if !c.isOn() || l.cfg.Inherited { // its predecessor has watched until now
 		close(c.decided)
 	}
 }
@@ -86,8 +86,8 @@ func (c *backupCheck) change(f func()) {
 }
 
 // CheckCompared returns an error while rooms wait for the comparison of the store with its newest backup.
-func (s *StoreHealth) CheckCompared() error {
-	if !isDone(s.loss.backups.decision()) {
+func (l *Guard) CheckCompared() error {
+	if !isDone(l.backups.decision()) {
 		return errors.New("the store has not been compared with its newest backup yet")
 	}
 	return nil
@@ -110,7 +110,7 @@ func (c *backupCheck) run(ctx context.Context) error {
 	if !c.isOn() {
 		return nil
 	}
-	backoff := retry.Backoff{Initial: lossInterval / 4, Max: 10 * time.Second}
+	backoff := retry.Backoff{Initial: Interval / 4, Max: 10 * time.Second}
 	for failures := 0; ctx.Err() == nil; {
 		var again <-chan time.Time
 		if err := c.step(ctx); err != nil {
@@ -182,7 +182,7 @@ func (c *backupCheck) readBucket(ctx context.Context) (storeloss.Backup, error) 
 		newest, err := c.loss.cfg.NewestBackup(reading)
 		done <- result{newest, err}
 	}()
-	for patience := time.NewTicker(bucketPatience); ; {
+	for patience := time.NewTicker(BucketPatience); ; {
 		select {
 		case r := <-done:
 			if r.err != nil {
@@ -222,4 +222,13 @@ func (c *backupCheck) stamp(ctx context.Context, through storeloss.Stamp) error 
 		}
 		return storeloss.RaiseStamp(ctx, c.loss.store, 0, min(through, storeloss.StampOf(beat.Time)))
 	})
+}
+
+func isDone(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
 }

@@ -1,4 +1,4 @@
-package engine
+package claimer
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/limpet-games/limpet/rooms/internal/engine/storehealth"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -56,7 +57,7 @@ func TestClaimMonitor(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var log strings.Builder
 				store := &answeringStore{answer: tt.answer}
-				m := newClaimMonitor(store, "n/nobody", func() bool { return !tt.outage }, new(claimGate).pass, zerolog.New(&log))
+				m := newClaimMonitor(store, "n/nobody", func() bool { return !tt.outage }, new(storehealth.Gate).Pass, zerolog.New(&log))
 				go func() { _ = m.run(t.Context()) }()
 				for range 100 {
 					_, _ = m.claim(t.Context(), []snapshot.ClaimRequest{{Room: "k/a"}})

@@ -1,4 +1,4 @@
-package engine
+package claimer
 
 import (
 	"context"
@@ -11,15 +11,16 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
+	"github.com/limpet-games/limpet/rooms/internal/engine/storehealth"
 	"github.com/limpet-games/limpet/rooms/internal/save/batch"
 	"github.com/limpet-games/limpet/rooms/internal/save/recentwrites"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
 
-// recentWrites repeats the last writes of unloaded and closed rooms. It restores each at its original epoch and never
+// RecentWrites repeats the last writes of unloaded and closed rooms. It restores each at its original epoch and never
 // raises one, so a room's latest write or live instance wins regardless of which host is first.
-type recentWrites struct {
+type RecentWrites struct {
 	store    snapshot.Store
 	lease    func() snapshot.Holder // holds a room while it is written
 	released snapshot.Holder        // holds it afterwards
@@ -33,8 +34,8 @@ type recentWrite struct {
 	marker *snapshot.ReceiptBatch // of a tombstone whose room was never used
 }
 
-func newRecentWrites(cfg *Config, rewrites *recentwrites.Scheduler, holder func() snapshot.Holder) *recentWrites {
-	w := &recentWrites{store: cfg.Store, lease: holder, released: lease.Released(cfg.Node), log: cfg.Log}
+func newRecentWrites(cfg *Config, rewrites *recentwrites.Scheduler, holder func() snapshot.Holder) *RecentWrites {
+	w := &RecentWrites{store: cfg.Store, lease: holder, released: lease.Released(cfg.Node), log: cfg.Log}
 	w.kept = recentwrites.Register[wire.RoomID](rewrites, recentwrites.Kind[recentWrite]{
 		Name: "last writes of rooms", Repeat: w.repeat, BatchSize: 32, Concurrency: batch.Concurrency,
 		Supersedes: func(kept, added recentWrite) bool { return kept.Claim.Epoch > added.Claim.Epoch },
@@ -44,17 +45,17 @@ func newRecentWrites(cfg *Config, rewrites *recentwrites.Scheduler, holder func(
 }
 
 // AddCheckpoint keeps a room's last checkpoint. The store need not have accepted it.
-func (w *recentWrites) AddCheckpoint(req snapshot.SaveRequest) {
+func (w *RecentWrites) AddCheckpoint(req snapshot.SaveRequest) {
 	w.kept.Add(time.Now(), req.Claim.Room, recentWrite{SaveRequest: req})
 }
 
 // addTombstone keeps the tombstone of a claim, and its marker, which may be nil. The store need not have accepted them.
-func (w *recentWrites) addTombstone(c snapshot.Claim, marker *snapshot.ReceiptBatch) {
+func (w *RecentWrites) addTombstone(c snapshot.Claim, marker *snapshot.ReceiptBatch) {
 	w.kept.Add(time.Now(), c.Room, recentWrite{snapshot.SaveRequest{Claim: c}, marker})
 }
 
 // Ensure returns nil once the store has this host's recent write of a room, or a later one, or if there is none.
-func (w *recentWrites) Ensure(ctx context.Context, room wire.RoomID) error {
+func (w *RecentWrites) Ensure(ctx context.Context, room wire.RoomID) error {
 	write, kept := w.kept.Get(room)
 	if !kept {
 		return nil
@@ -64,8 +65,8 @@ func (w *recentWrites) Ensure(ctx context.Context, room wire.RoomID) error {
 
 // repeat repeats the writes that no later claim or tombstone has superseded, and releases their rooms. After an error
 // it can be called again.
-func (w *recentWrites) repeat(ctx context.Context, reqs []recentWrite) error {
-	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+func (w *RecentWrites) repeat(ctx context.Context, reqs []recentWrite) error {
+	ctx, cancel := context.WithTimeout(ctx, batch.Timeout)
 	defer cancel()
 	claims := make([]snapshot.Claim, len(reqs))
 	for i, req := range reqs {
@@ -122,7 +123,7 @@ func (w *recentWrites) repeat(ctx context.Context, reqs []recentWrite) error {
 
 // restore puts the claims of writes under a holder, with the epoch and nonce that they had. It returns the writes that
 // are not superseded.
-func (w *recentWrites) restore(ctx context.Context, writes []recentWrite, holder snapshot.Holder) (restored []recentWrite,
+func (w *RecentWrites) restore(ctx context.Context, writes []recentWrite, holder snapshot.Holder) (restored []recentWrite,
 	err error) {
 	if len(writes) == 0 {
 		return nil, nil
@@ -143,7 +144,7 @@ func (w *recentWrites) restore(ctx context.Context, writes []recentWrite, holder
 		case res.Err == nil:
 			write.Journal = max(write.Journal, res.Journal.Last()) // entries of a superseded instance must not be replayed
 			restored = append(restored, write)
-		case !answered(res.Err):
+		case !storehealth.IsVerdict(res.Err):
 			return nil, fmt.Errorf("restore claim of %s: %w", write.Claim.Room, res.Err)
 		}
 	}
@@ -161,3 +162,6 @@ func writeAll[Q any](ctx context.Context, call func(context.Context, []Q) ([]err
 	}
 	return errors.Join(slices.DeleteFunc(errs, func(err error) bool { return errors.Is(err, snapshot.ErrFenced) })...)
 }
+
+// RepeatNow repeats the last write of a room, if it is kept.
+func (w *RecentWrites) RepeatNow(id wire.RoomID) { w.kept.RepeatNow(id) }

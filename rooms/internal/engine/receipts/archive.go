@@ -1,4 +1,4 @@
-package engine
+package receipts
 
 import (
 	"context"
@@ -81,13 +81,12 @@ func (b *receiptBatch) receipt(room wire.RoomID, id wire.Instance) (*actor.Recei
 	return nil, errors.New("batch has fewer receipts than IDs")
 }
 
-// receiptArchive caches the stored receipts of one room name. It holds only durable commands, so any host may add to it
-// without a claim. Its methods are safe for concurrent use.
-type receiptArchive struct {
+// Archive caches the stored receipts of one room name. Its methods are safe for concurrent use.
+type Archive struct {
 	room  wire.RoomID
 	total *atomic.Int64 // size of all archives of the host
 
-	// Guarded by the mu of receiptArchives.
+	// Guarded by the mu of Archives.
 	users    int
 	lastUsed time.Duration // the store's uptime
 
@@ -101,7 +100,7 @@ type receiptArchive struct {
 }
 
 // add indexes a batch that the store has.
-func (a *receiptArchive) add(stored snapshot.ReceiptBatch) error {
+func (a *Archive) add(stored snapshot.ReceiptBatch) error {
 	b := &receiptBatch{ReceiptBatch: stored}
 	p, err := b.unpack()
 	if err != nil {
@@ -127,8 +126,8 @@ func (a *receiptArchive) add(stored snapshot.ReceiptBatch) error {
 	return nil
 }
 
-// find returns a receipt, or nil.
-func (a *receiptArchive) find(id wire.Instance) (*actor.Receipt, error) {
+// Find returns a receipt, or nil.
+func (a *Archive) Find(id wire.Instance) (*actor.Receipt, error) {
 	a.mu.Lock()
 	b := a.index[id]
 	a.mu.Unlock()
@@ -144,7 +143,7 @@ func (a *receiptArchive) find(id wire.Instance) (*actor.Receipt, error) {
 
 // load ensures that the archive has everything that was stored at the given local time. Concurrent callers share a
 // load.
-func (a *receiptArchive) load(ctx context.Context, store snapshot.Receipts, since time.Time) error {
+func (a *Archive) load(ctx context.Context, store snapshot.Receipts, since time.Time) error {
 	if a.loadedAfter(since) {
 		return nil
 	}
@@ -173,26 +172,26 @@ func (a *receiptArchive) load(ctx context.Context, store snapshot.Receipts, sinc
 	return nil
 }
 
-func (a *receiptArchive) loadedAfter(t time.Time) bool {
+func (a *Archive) loadedAfter(t time.Time) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.loaded.After(t)
 }
 
-func (a *receiptArchive) hasBatch(id uint64) bool {
+func (a *Archive) hasBatch(id uint64) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.batches[id] != nil
 }
 
-func (a *receiptArchive) bytes() int64 {
+func (a *Archive) bytes() int64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.size
 }
 
 // repair rewrites the batches that the store has lost.
-func (a *receiptArchive) repair(ctx context.Context, store snapshot.Receipts) error {
+func (a *Archive) repair(ctx context.Context, store snapshot.Receipts) error {
 	lost := map[uint64]snapshot.ReceiptBatch{}
 	a.mu.Lock()
 	for id, b := range a.batches {
@@ -218,7 +217,7 @@ func (a *receiptArchive) repair(ctx context.Context, store snapshot.Receipts) er
 }
 
 // expire drops the batches that have expired by now, on the cluster's clock.
-func (a *receiptArchive) expire(now time.Time) {
+func (a *Archive) expire(now time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, b := range a.batches {

@@ -1,4 +1,4 @@
-package engine
+package claimer
 
 import (
 	"context"
@@ -17,10 +17,11 @@ import (
 // SharedPrefix starts the name of each host's file in shared memory.
 const SharedPrefix = "limpet-"
 
-// neighborWait is how long a host leaves rooms to the other hosts of its machine, from its first claim on.
-const neighborWait = 15 * time.Second
+// NeighborWait is how long a host leaves rooms to the other hosts of its machine, from its first claim on.
+const NeighborWait = 15 * time.Second
 
-var errLeftToNeighbor = errors.New("another host has left the room in shared memory, and may be about to adopt it")
+// ErrLeftToNeighbor refuses the claim of a room that another host of the machine has in shared memory.
+var ErrLeftToNeighbor = errors.New("another host has left the room in shared memory, and may be about to adopt it")
 
 // neighborRooms are the rooms that other hosts had left in the machine's shared memory when this one started. Their
 // leases have expired, so the host that reaches the store first could otherwise revert them all to their checkpoints.
@@ -60,7 +61,7 @@ func (n *neighborRooms) pass(ctx context.Context, id wire.RoomID) error {
 		if verdict, err := n.check(ctx, c); err != nil {
 			return err
 		} else if !errors.Is(verdict, snapshot.ErrFenced) && !errors.Is(verdict, snapshot.ErrMissing) {
-			return errLeftToNeighbor
+			return ErrLeftToNeighbor
 		}
 	}
 	return nil
@@ -70,7 +71,7 @@ func (n *neighborRooms) claimsOf(id wire.RoomID) []snapshot.Claim {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.until.IsZero() {
-		n.until = time.Now().Add(neighborWait)
+		n.until = time.Now().Add(NeighborWait)
 	} else if time.Now().After(n.until) {
 		n.claims = nil
 	}

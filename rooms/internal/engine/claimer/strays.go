@@ -1,4 +1,4 @@
-package engine
+package claimer
 
 import (
 	"context"
@@ -10,6 +10,8 @@ import (
 	"github.com/limpet-games/limpet/internal/base/sys/recent"
 	"github.com/limpet-games/limpet/internal/base/sys/retry"
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
+	"github.com/limpet-games/limpet/rooms/internal/engine/storehealth"
+	"github.com/limpet-games/limpet/rooms/internal/save/batch"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -24,15 +26,15 @@ const (
 // strayClaims releases the claims of rooms that failed to start. The store may grant a claim after the activation has
 // timed out, and retention never deletes a room that a live host holds.
 type strayClaims struct {
-	claims *claimer
-	health *StoreHealth
+	claims *Claimer
+	health *storehealth.Monitor
 	clock  *clock.Clock
 
 	mu    sync.Mutex
 	rooms recent.Map[wire.RoomID, time.Time] // when the activation failed; guarded by mu
 }
 
-func newStrayClaims(claims *claimer, health *StoreHealth, clock *clock.Clock) *strayClaims {
+func newStrayClaims(claims *Claimer, health *storehealth.Monitor, clock *clock.Clock) *strayClaims {
 	return &strayClaims{claims: claims, health: health, clock: clock, rooms: recent.NewMap[wire.RoomID, time.Time](maxStrays)}
 }
 
@@ -83,7 +85,7 @@ func (s *strayClaims) due() map[wire.RoomID]time.Time {
 
 // release releases the room's claim if it is a stray one. It returns false if the room must be checked again.
 func (s *strayClaims) release(ctx context.Context, id wire.RoomID) bool {
-	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, batch.Timeout)
 	defer cancel()
 	l, err := s.claims.loads.Do(ctx, id)
 	if err != nil || errors.Is(l.Err, snapshot.ErrUnknown) {
@@ -92,13 +94,16 @@ func (s *strayClaims) release(ctx context.Context, id wire.RoomID) bool {
 	if l.Closed || l.Claim.Epoch == 0 || lease.IsReleased(l.Holder) || lease.NodeOf(l.Holder) != s.claims.cfg.Node {
 		return true
 	}
-	live, pending := s.claims.table.lookup(id)
-	if live != nil {
+	live, pending := s.claims.cfg.Rooms.Local(id)
+	if live {
 		return true
 	}
-	if pending != nil || s.clock.At(time.Now()).Sub(time.UnixMilli(int64(l.Claim.Epoch))) < strayAge {
+	if pending || s.clock.At(time.Now()).Sub(time.UnixMilli(int64(l.Claim.Epoch))) < strayAge {
 		return false
 	}
-	err = s.claims.release(ctx, l.Claim)
-	return err == nil || answered(err)
+	err = s.claims.Release(ctx, l.Claim)
+	return err == nil || storehealth.IsVerdict(err)
 }
+
+// StartFailed records that a room has failed to start, with the error for its caller.
+func (cl *Claimer) StartFailed(id wire.RoomID, err error) { cl.strays.failed(id, err) }

@@ -1,4 +1,4 @@
-package engine
+package storehealth
 
 import (
 	"context"
@@ -6,9 +6,11 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/internal/base/sys/retry"
+	"github.com/limpet-games/limpet/rooms/internal/save/batch"
 	"github.com/limpet-games/limpet/snapshot"
 )
 
@@ -23,13 +25,15 @@ type fillMonitor struct {
 	fullest atomic.Pointer[snapshot.Fill] // nil until known
 }
 
-func newFillMonitor(cfg *Config) *fillMonitor {
-	f := factory{cfg.Metrics}
+func newFillMonitor(store snapshot.Store, log zerolog.Logger, reg prometheus.Registerer) *fillMonitor {
+	gauges := func(name, help string) *prometheus.GaugeVec {
+		return promauto.With(reg).NewGaugeVec(prometheus.GaugeOpts{Name: name, Help: help}, []string{"store"})
+	}
 	return &fillMonitor{
-		store: snapshot.MeasuredOf(cfg.Store), log: cfg.Log,
-		used: f.gauges("limpet_store_used_bytes", "Redis memory in use, or SQLite file size, by store node.", "store"),
-		limit: f.gauges("limpet_store_limit_bytes", "Store capacity: Redis maxmemory or else machine memory, or the SQLite "+
-			"file plus free disk space. 0 if unknown.", "store"),
+		store: snapshot.MeasuredOf(store), log: log,
+		used: gauges("limpet_store_used_bytes", "Redis memory in use, or SQLite file size, by store node."),
+		limit: gauges("limpet_store_limit_bytes", "Store capacity: Redis maxmemory or else machine memory, or the SQLite "+
+			"file plus free disk space. 0 if unknown."),
 	}
 }
 
@@ -43,7 +47,7 @@ func (m *fillMonitor) run(ctx context.Context) error {
 }
 
 func (m *fillMonitor) measure(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, batch.Timeout)
 	defer cancel()
 	all, err := m.store.Fill(ctx)
 	if err != nil {

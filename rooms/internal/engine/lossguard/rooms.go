@@ -1,4 +1,4 @@
-package engine
+package lossguard
 
 import (
 	"context"
@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/storeloss"
@@ -16,43 +15,60 @@ import (
 // A room that the store lacks, or has in an earlier state, may be whole in a backup. Whatever it confirmed from now on would fork
 // its history. So it does not start, is not created, and is not reported as absent, until the loss is settled.
 
-// errAwaitsRestore refuses a room that may be behind.
-var errAwaitsRestore = errors.New("the server has lost data, and the room is unavailable until an operator restores it")
+// ErrAwaitsRestore refuses a room that may be behind.
+var ErrAwaitsRestore = errors.New("the server has lost data, and the room is unavailable until an operator restores it")
 
-// checkNotLost returns errAwaitsRestore if a claim is for a room that may be behind. An operator may claim one that the store
-// lacks, and so restore single rooms.
-func (cl *claimer) checkNotLost(ctx context.Context, id wire.RoomID) error {
-	if !isDone(cl.loss.read) {
-		cl.loss.signal()
+// Purpose says what a claim is for.
+type Purpose uint8
+
+// The purposes.
+const (
+	Command  Purpose = iota // an operator's, who may claim a room that the store lacks, and so restore single rooms
+	StartNew                // a room that no earlier one with stored state can have preceded under its name
+	StartAny                // any other
+)
+
+// Claims tells a Guard about the claims that it checks.
+type Claims interface {
+	Purpose(wire.RoomID) Purpose
+	Load(context.Context, wire.RoomID) (snapshot.LoadResult, error)
+}
+
+// Pass returns ErrAwaitsRestore if a claim is for a room that may be behind. It waits until the guard can tell.
+func (l *Guard) Pass(ctx context.Context, id wire.RoomID, claims Claims) error {
+	if !isDone(l.read) {
+		l.signal()
 	}
-	for _, known := range []chan struct{}{cl.loss.read, cl.loss.backups.decision()} {
-		if await(ctx, known); !isDone(known) {
+	for _, known := range []chan struct{}{l.read, l.backups.decision()} {
+		select {
+		case <-known:
+		case <-ctx.Done():
+		}
+		if !isDone(known) {
 			return context.Cause(ctx)
 		}
 	}
-	if cl.loss.backups.doubt() != nil {
-		return errAwaitsRestore
+	if l.backups.doubt() != nil {
+		return ErrAwaitsRestore
 	}
-	loss, isOpen := cl.loss.open()
+	loss, isOpen := l.open()
 	if !isOpen {
 		return nil
 	}
-	cl.table.mu.RLock()
-	f := cl.table.pending[id]
-	cl.table.mu.RUnlock()
-	if f != nil && !f.mayHaveExisted() {
+	purpose := claims.Purpose(id)
+	if purpose == StartNew {
 		return nil
 	}
-	stored, err := cl.loads.Do(ctx, id)
+	stored, err := claims.Load(ctx, id)
 	switch isAbsent := stored.Claim.Epoch == 0; {
 	case err != nil:
 		return err
 	case errors.Is(stored.Err, snapshot.ErrUnknown):
 		return stored.Err
-	case f == nil && (isAbsent || stored.Closed):
+	case purpose == Command && (isAbsent || stored.Closed):
 		return nil
 	case isAbsent, loss.Older && !isWrittenSince(stored, loss.Lacks):
-		return errAwaitsRestore
+		return ErrAwaitsRestore
 	}
 	return nil
 }
@@ -66,24 +82,11 @@ func isWrittenSince(l snapshot.LoadResult, t time.Time) bool {
 	return l.Err == nil && err == nil && !c.At.Before(t)
 }
 
-// mayHaveExisted reports whether an earlier room of the same name may have had stored state.
-func (f *pendingActivation) mayHaveExisted() bool {
-	m := f.made
-	switch {
-	case f.kind.Durability == rooms.None():
-		return false
-	case m == nil || f.kind.PerUser || f.floor > 0:
-		return true
-	}
-	byMatchmaking, unnamedByPlayer := m.By != "", m.ByPlayer() && !m.Creator.Named
-	return !m.RandomName && !byMatchmaking && !unnamedByPlayer
-}
-
 // maxDamaged limits the damaged rooms that wait in the record. Further ones wait too, and enter it when they are requested later.
 const maxDamaged = 1000
 
-// mayMend reports whether a room may go on from the state before its damage. If not, it records that the room waits for a restore.
-func (l *storeLoss) mayMend(ctx context.Context, room wire.RoomID, entry uint64) (may bool) {
+// MayMend reports whether a room may go on from the state before its damage. If not, it records that the room waits for a restore.
+func (l *Guard) MayMend(ctx context.Context, room wire.RoomID, entry uint64) (may bool) {
 	if l.cfg.Disposable {
 		return true
 	}
@@ -99,8 +102,8 @@ func (l *storeLoss) mayMend(ctx context.Context, room wire.RoomID, entry uint64)
 	return may && err == nil
 }
 
-// loaded forgets the damage of a room that has started, so that a later one is not taken for settled.
-func (l *storeLoss) loaded(ctx context.Context, room wire.RoomID) {
+// Loaded forgets the damage of a room that has started, so that a later one is not taken for settled.
+func (l *Guard) Loaded(ctx context.Context, room wire.RoomID) {
 	l.mu.Lock()
 	_, wasDamaged := l.known.Damaged[room]
 	l.mu.Unlock()
@@ -112,7 +115,7 @@ func (l *storeLoss) loaded(ctx context.Context, room wire.RoomID) {
 	}
 }
 
-func (l *storeLoss) forget(ctx context.Context, mended ...wire.RoomID) error {
+func (l *Guard) forget(ctx context.Context, mended ...wire.RoomID) error {
 	return l.sync(ctx, func(loss *storeloss.Loss, _ snapshot.Beat) error {
 		for _, room := range mended {
 			delete(loss.Damaged, room)
@@ -121,11 +124,11 @@ func (l *storeLoss) forget(ctx context.Context, mended ...wire.RoomID) error {
 	})
 }
 
-// checkedAtOnce is the number of damaged rooms that a host reads again in each lossInterval.
+// checkedAtOnce is the number of damaged rooms that a host reads again in each Interval.
 const checkedAtOnce = 4
 
 // forgetMended ends the wait of rooms that an operator has closed, archived or replaced. It takes a few in turn.
-func (l *storeLoss) forgetMended(ctx context.Context) error {
+func (l *Guard) forgetMended(ctx context.Context) error {
 	waiting := l.waiting()
 	if len(waiting) == 0 {
 		return nil

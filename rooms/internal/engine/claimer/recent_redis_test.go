@@ -1,6 +1,6 @@
 //go:build integration
 
-package engine
+package claimer
 
 import (
 	"bytes"
@@ -33,13 +33,13 @@ func TestLastWritesAreRepeatedOnRedis(t *testing.T) {
 
 	for i, order := range [][]int{{0, 1}, {1, 0}, {1, 0, 1}} {
 		room := wire.Room("k", fmt.Sprint(i))
-		var hosts [2]*recentWrites
+		var hosts [2]*RecentWrites
 		var last []byte
 		for n := range hosts { // each starts, saves and releases the room; the second checkpoint is stored beside it
 			holder := snapshot.Holder(fmt.Sprintf("h%d#1/1", n))
-			c := answer(store.Claim(ctx, []snapshot.ClaimRequest{{Room: room, Holder: holder, Nonce: newNonce(), Mode: wire.ModeJoinOrCreate}}))[0].Claim
+			c := answer(store.Claim(ctx, []snapshot.ClaimRequest{{Room: room, Holder: holder, Nonce: NewNonce(), Mode: wire.ModeJoinOrCreate}}))[0].Claim
 			last = bytes.Repeat([]byte{'a' + byte(n)}, 10+n*10_000)
-			rest := snapshot.HandOffRequest{Claim: c, Holder: lease.Idle, Nonce: newNonce(), Seq: 2, Data: last}
+			rest := snapshot.HandOffRequest{Claim: c, Holder: lease.Idle, Nonce: NewNonce(), Seq: 2, Data: last}
 			if err := answer(store.HandOff(ctx, []snapshot.HandOffRequest{rest}))[0].Err; err != nil {
 				t.Fatal(err)
 			}
@@ -61,4 +61,12 @@ func TestLastWritesAreRepeatedOnRedis(t *testing.T) {
 			}
 		}
 	}
+}
+
+// answer returns the result of a call that cannot fail.
+func answer[T any](result T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return result
 }

@@ -1,10 +1,9 @@
-package engine
+package claimer
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"sync"
 	"time"
 
@@ -12,6 +11,8 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/sys/quiet"
 	"github.com/limpet-games/limpet/internal/base/sys/retry"
+	"github.com/limpet-games/limpet/rooms/internal/engine/storehealth"
+	"github.com/limpet-games/limpet/rooms/internal/save/batch"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -56,9 +57,6 @@ func newClaimMonitor(store claimStore, holder snapshot.Holder, leased func() boo
 		roomLog: quiet.Log(log, 1, 10*time.Second), stateLog: quiet.Log(log, 4, time.Minute)}
 }
 
-// CheckClaims returns the store's error while it keeps rejecting this host's claims, and otherwise nil.
-func (h *Host) CheckClaims() error { return h.claims.monitor.check() }
-
 func (m *claimMonitor) check() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -68,12 +66,12 @@ func (m *claimMonitor) check() error {
 // claim calls the store's Claim, and records the outcome.
 func (m *claimMonitor) claim(ctx context.Context, reqs []snapshot.ClaimRequest) ([]snapshot.ClaimResult, error) {
 	results, err := m.store.Claim(ctx, reqs)
-	if rejected(err) {
+	if storehealth.IsRejection(err) {
 		m.failed(reqs[0].Room, err)
 	}
 	granted := false
 	for i, r := range results[:min(len(results), len(reqs))] {
-		if granted = granted || r.Err == nil; rejected(r.Err) {
+		if granted = granted || r.Err == nil; storehealth.IsRejection(r.Err) {
 			m.failed(reqs[i].Room, r.Err)
 		}
 	}
@@ -81,12 +79,6 @@ func (m *claimMonitor) claim(ctx context.Context, reqs []snapshot.ClaimRequest) 
 		m.granted()
 	}
 	return results, err
-}
-
-// rejected reports whether err is a failure of the store, rather than a claim's regular result or a sign of overload.
-func rejected(err error) bool {
-	return err != nil && !answered(err) && !errors.As(err, new(*snapshot.HeldError)) && !errors.Is(err, context.Canceled) &&
-		!errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, os.ErrDeadlineExceeded)
 }
 
 func (m *claimMonitor) failed(room wire.RoomID, err error) {
@@ -143,14 +135,14 @@ func (m *claimMonitor) examine(ctx context.Context) bool {
 
 // probe claims and closes a room. It is of the kind that failed, because a store's permissions may differ by kind.
 func (m *claimMonitor) probe(ctx context.Context, kind string, guard snapshot.Guard) {
-	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, batch.Timeout)
 	defer cancel()
 	results, err := m.store.Claim(ctx, []snapshot.ClaimRequest{{Room: wire.Room(kind, claimProbeName), Holder: m.holder,
-		Nonce: newNonce(), Mode: wire.ModeJoinOrCreate, Guard: guard}})
+		Nonce: NewNonce(), Mode: wire.ModeJoinOrCreate, Guard: guard}})
 	if err == nil {
 		err = results[0].Err
 	}
-	if rejected(err) {
+	if storehealth.IsRejection(err) {
 		m.probeFailed(err)
 	}
 	if err != nil {
