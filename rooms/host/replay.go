@@ -15,7 +15,6 @@ import (
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/engine"
 	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
 	"github.com/limpet-games/limpet/rooms/internal/manage/deploycheck"
 	"github.com/limpet-games/limpet/snapshot"
@@ -167,7 +166,7 @@ func (p *replayer) before(r *actor.Room) error {
 // replay replays a room, and prints its events up to the requested message.
 func (p *replayer) replay(kinds map[string]rooms.Kind, room wire.RoomID, l snapshot.LoadResult) (*actor.Room, error) {
 	var failed error
-	a, err := engine.LoadStored(kinds, room, l, nil, func(e actor.Entry, r *actor.Room) {
+	a, err := copies.LoadStored(kinds, room, l, nil, func(e actor.Entry, r *actor.Room) {
 		if !p.began {
 			p.began, failed = true, p.before(r)
 		}

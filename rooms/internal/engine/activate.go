@@ -14,6 +14,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/sys/stack"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/engine/claimer"
+	"github.com/limpet-games/limpet/rooms/internal/engine/watchdog"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -211,7 +212,7 @@ func (h *Host) rejectionLocked(k rooms.Kind, id wire.RoomID) *wire.Error {
 		return &wire.Error{Code: wire.CodeUnavailable, RetryMS: 2000, Text: "host is " + reason.TextShortOfResources}
 	case h.Supervisor.quarantine.KindRemaining(k.Name, h.clock.At(time.Now())) > 0:
 		return &wire.Error{Code: wire.CodeKindUnavailable, RetryMS: uint32(brokenRetry.Milliseconds()), Text: kindFails}
-	case h.Supervisor.stuck.has(id) && h.cfg.othersAccept(id):
+	case h.Supervisor.stuck.Has(id) && h.cfg.othersAccept(id):
 		return &wire.Error{Code: wire.CodeUnavailable, RetryMS: 200, Text: "room code is stuck on this host"}
 	}
 	return nil
@@ -321,7 +322,7 @@ func (r *room) discard() {
 	if r != nil {
 		r.timer.Stop()
 		r.reminded.End(r.host.reminders.writer, r.claim, false)
-		r.calls.releaseSlot()
+		r.calls.ReleaseSlot()
 	}
 }
 
@@ -379,10 +380,10 @@ func (h *Host) runWithTimeout(p *progress, f func() (*room, error)) (*room, erro
 		done <- result{r, err}
 	})
 	// The first reading waits for the first check, because nearly all rooms have started by then.
-	check := time.NewTicker(watchInterval)
+	check := time.NewTicker(watchdog.Interval)
 	defer check.Stop()
-	var first *cpuReading
-	for watched := watchInterval; ; watched += watchInterval {
+	var first *watchdog.CPUReading
+	for watched := watchdog.Interval; ; watched += watchdog.Interval {
 		select {
 		case got := <-done:
 			return got.r, got.err
@@ -393,7 +394,7 @@ func (h *Host) runWithTimeout(p *progress, f func() (*room, error)) (*room, erro
 			first, watched = now, 0
 		case first == nil:
 			first = now
-		case now.couldRun(watched, first) >= startTimeout:
+		case now.CouldRun(watched, first) >= startTimeout:
 			return nil, errSlowStart
 		}
 	}

@@ -71,7 +71,7 @@ func (a *admitter) start(ctx context.Context, kind string, app *admit.Applicatio
 				return
 			}
 			a.calls.WithLabelValues(kind, admitResult(err)).Inc()
-			if err == nil || isRefusal(err) {
+			if _, refused := errors.AsType[*rooms.Refusal](err); err == nil || refused {
 				a.counts[kind].Worked(1)
 			} else {
 				a.counts[kind].Failed(app.PlayerKey(), fmt.Sprint(redact.Quoted(err)))

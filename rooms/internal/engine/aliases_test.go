@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -40,7 +41,7 @@ func TestRehearsalLearnsOfALiveRoomsAliases(t *testing.T) {
 			time.Sleep(5 * time.Second)
 			saved := mem.saved(room)
 			stored := snapshot.LoadResult{Claim: saved.Claim, Data: saved.Data, Journal: saved.Journal}
-			a, err := LoadStored(map[string]rooms.Kind{"raid": *h.kinds["raid"]}, room, stored, nil, nil)
+			a, err := copies.LoadStored(map[string]rooms.Kind{"raid": *h.kinds["raid"]}, room, stored, nil, nil)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -88,8 +88,8 @@ func TestHungRetryEndsOnlyABusyHost(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			err := h.Supervisor.WatchStuckRooms(ctx, 30*time.Second, func() bool { return true })
-			if (err != nil) != busy || h.Supervisor.stuck.count() == 0 || h.Supervisor.stuck.has("tally/one") {
-				t.Errorf("busy: %t; %d calls hang: %v", busy, h.Supervisor.stuck.count(), err)
+			if (err != nil) != busy || h.Supervisor.stuck.Count() == 0 || h.Supervisor.stuck.Has("tally/one") {
+				t.Errorf("busy: %t; %d calls hang: %v", busy, h.Supervisor.stuck.Count(), err)
 			}
 		})
 	}

@@ -68,7 +68,7 @@ func (r *room) verifyClaim() {
 	fenced := func(r *room) { r.post(event{kind: evFenced}) }
 	r.host.table.running.Go(func() {
 		for range batch.Backoff.Attempts(r.ctx) {
-			if r.ctx.Err() != nil || r.host.revalidate(r.ctx, []*room{r}, r.host.lease.Holder(), fenced) == nil {
+			if r.ctx.Err() != nil || r.host.audit.revalidate(r.ctx, []*room{r}, r.host.lease.Holder(), fenced) == nil {
 				return
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -37,7 +38,7 @@ func TestHandoverKeepsACopy(t *testing.T) {
 		if err := errors.Join(err, loadErr); err != nil || bytes.Equal(kept.Data, stored.Data) {
 			t.Fatalf("the copy is only the store's checkpoint, or: %v", err)
 		}
-		a, err := LoadStored(map[string]rooms.Kind{k.Name: *w.a.kinds[k.Name]}, w.p.room, kept.Loaded(), nil, nil)
+		a, err := copies.LoadStored(map[string]rooms.Kind{k.Name: *w.a.kinds[k.Name]}, w.p.room, kept.Loaded(), nil, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

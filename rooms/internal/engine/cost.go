@@ -12,42 +12,14 @@ var clockBase = time.Now()
 // roomCost accounts for a room's time and output. Its times are offsets from clockBase.
 type roomCost struct {
 	// Owned by the goroutine that runs the room.
-	entered        time.Duration // start of the current call
-	code           time.Duration // spent in calls since the last step ended
 	late           time.Duration // of the timer that caused this step
 	ticks, skipped uint32        // those of roomStats at the end of the last step, modulo 2^32
 	holds          uint32        // Lease.Holds at that time
 	blocked        bool          // this step has waited for another host
-	inInputs       bool          // consecutive inputs are being timed as one call
 
 	// Written by the loop, guarded by status.mu.
 	window  cost.Window
 	buffers int32 // bytes
-}
-
-func (c *roomCost) enterCode() {
-	if !c.inInputs {
-		c.entered = time.Since(clockBase)
-	}
-}
-
-func (c *roomCost) leaveCode() {
-	if !c.inInputs {
-		c.code += time.Since(clockBase) - c.entered
-	}
-}
-
-// timeInputs begins or ends a series of inputs. The series counts as one call, because reading the clock twice for each
-// input would cost about as much as the room's own work between them.
-func (c *roomCost) timeInputs(on bool) {
-	switch {
-	case on:
-		c.enterCode()
-		c.inInputs = true
-	case c.inInputs:
-		c.inInputs = false
-		c.leaveCode()
-	}
 }
 
 // account records the cost of the step that began at the given time. Call it after publish.
@@ -61,15 +33,15 @@ func (r *room) account(began time.Time) {
 	}
 	took, waited := end-start, max(0, min(late, start-c.window.Ended()))
 	if holds := r.host.lease.Holds(); c.blocked || holds != c.holds { // neither the room nor the machine is at fault
-		took, waited, c.holds = min(took, c.code), 0, holds
+		took, waited, c.holds = min(took, r.calls.Spent()), 0, holds
 	} else if overtaken && late > 0 { // the timer of a room that is always behind never gets its turn
 		r.recordLateness(began, late)
 	}
-	code, sent := c.code, r.out.Delivered
+	code, sent := r.calls.Spent(), r.out.Delivered
 	busy := max(took, code) // Start runs before the first step
-	c.code, c.late, r.out.Delivered, c.blocked = 0, 0, 0, false
+	c.late, r.out.Delivered, c.blocked = 0, 0, false
 	r.metrics.cost.add(busy, code, sent)
-	r.calls.counts.flush()
+	r.calls.EndStep()
 
 	own, delay := inSeconds(took), inSeconds(took+waited)
 	step := cost.Sums{

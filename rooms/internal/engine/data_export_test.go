@@ -11,6 +11,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/engine/watchdog"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -74,8 +75,8 @@ func TestExportHangsOnlyWithoutProgress(t *testing.T) {
 		each  time.Duration
 		hangs bool
 	}{
-		"a large state": {rows: 100_000, each: 3 * stuckAfter / 100_000},
-		"a hung value":  {rows: 1, each: 3 * stuckAfter, hangs: true},
+		"a large state": {rows: 100_000, each: 3 * watchdog.StuckAfter / 100_000},
+		"a hung value":  {rows: 1, each: 3 * watchdog.StuckAfter, hangs: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -86,7 +87,7 @@ func TestExportHangsOnlyWithoutProgress(t *testing.T) {
 				if _, err := h.admin().Export(t.Context(), api.ExportOrder{Room: "rows/one"}); (err != nil) != c.hangs {
 					t.Errorf("got the error %v, want one: %v", err, c.hangs)
 				}
-				time.Sleep(3 * stuckAfter) // until a hung call has returned
+				time.Sleep(3 * watchdog.StuckAfter) // until a hung call has returned
 			})
 		})
 	}

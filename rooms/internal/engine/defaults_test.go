@@ -10,6 +10,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
 	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -81,7 +82,7 @@ func (e *ear) shown(payload string) (n int) {
 func storedEasel(t *testing.T, mem *memStore, k rooms.Kind) *easel {
 	t.Helper()
 	l := must(newView(mem).Load(t.Context(), []wire.RoomID{easelRoom}))[0]
-	h := must(LoadStored(map[string]rooms.Kind{k.Name: must(k.Checked())}, easelRoom, l, nil, nil)).Handler()
+	h := must(copies.LoadStored(map[string]rooms.Kind{k.Name: must(k.Checked())}, easelRoom, l, nil, nil)).Handler()
 	if ticking, is := h.(tickingEasel); is {
 		return ticking.easel
 	}

@@ -204,10 +204,10 @@ func (r *room) remove(next *pendingActivation) {
 		r.reminded.End(h.reminders.writer, r.claim, r.close != nil)
 	}
 	r.kill(nil)
-	r.calls.releaseSlot()
+	r.calls.ReleaseSlot()
 	close(r.done)
 	// Gateways' ports may still point to r, so free its memory, unless a stuck call may still use it.
-	if !r.calls.isAbandoned() {
+	if !r.calls.Abandoned() {
 		r.actor, r.ports, r.in.batch, r.out = nil, nil, eventBatch{}, outputBox{}
 		r.save.Free()
 	}
@@ -216,7 +216,7 @@ func (r *room) remove(next *pendingActivation) {
 // stop calls the handler's Stop. It returns false if the call got stuck and the instance was abandoned.
 func (r *room) stop() bool {
 	r.actor.Stop(time.Now())
-	return !r.calls.isAbandoned()
+	return !r.calls.Abandoned()
 }
 
 // callbackSaveTimeout is the timeout of each save for the Durable callbacks of a stopping room. A shutdown allows 1 s for all.
@@ -231,7 +231,7 @@ func (r *room) stopAndSave() error {
 	if !r.host.Health.UnavailableFor(r.id) && !r.host.Health.Bypassed() {
 		r.save.RunCallbacks(snapshot.ClaimResult{Claim: r.claim}, callbackSaveTimeout)
 	}
-	if r.calls.isAbandoned() || !r.stop() {
+	if r.calls.Abandoned() || !r.stop() {
 		return errAbandoned
 	}
 	r.share(time.Now())
@@ -272,7 +272,7 @@ func (r *room) stopAndSave() error {
 	if err != nil && !r.host.Health.Bypassed() && !r.fencedByOwnClose(err) {
 		r.log().Error().Err(err).Msg("failed to save stopped room")
 	}
-	if r.calls.isAbandoned() {
+	if r.calls.Abandoned() {
 		return errAbandoned
 	}
 	return err
@@ -296,7 +296,7 @@ func (r *room) continueUnder(g grant) {
 	if r.save.HasJournal() {
 		r.stop()
 	}
-	if r.calls.isAbandoned() {
+	if r.calls.Abandoned() {
 		return
 	}
 	from := startState{

@@ -333,42 +333,13 @@ func TestShutdownGivesUpOnAStuckRoom(t *testing.T) {
 	n := &node{Host: h, store: v}
 	_, p, _ := joined(t, n, "tally/one")
 	p.input(1, "hold")
-	until(t, "room is in its handler", func() bool { return h.table.find("tally/one").calls.call.Load() != 0 })
+	until(t, "room is in its handler", func() bool { return h.table.find("tally/one").calls.InCall() })
 	cancel()
 	if err := <-ended; err == nil || !strings.Contains(err.Error(), "tally/one") {
 		t.Errorf("Run: %v, want the stuck room's name", err)
 	}
 	close(hold)
 	h.table.running.Wait()
-}
-
-func TestWatchdogTakesARoomOnce(t *testing.T) {
-	var p callWatch
-	looks := func(n int) (told int) {
-		for range n {
-			if p.abandonIfStuck(new(Config).readCPU) {
-				told++
-			}
-		}
-		return told
-	}
-	for range 3 { // calls that end are never stuck
-		p.Begin()
-		if looks(int(stuckAfter/watchInterval)) != 0 {
-			t.Fatal("taken too early")
-		}
-		if !p.End() {
-			t.Fatal("a room that was not taken is")
-		}
-	}
-	p.Begin()
-	if looks(50) != 1 {
-		t.Error("a room whose call does not end is taken once")
-	}
-	p.Begin() // as from within the call, or by one who has not noticed
-	if p.End() || looks(50) != 0 || !p.isAbandoned() {
-		t.Error("a room that was taken is not given back")
-	}
 }
 
 // A room whose state is above the store's limit plays on and says that durable

@@ -14,6 +14,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/callstats"
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/engine/watchdog"
 	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -30,7 +31,7 @@ func resultOf(name string) error {
 	case "fail":
 		return errors.New("no rules")
 	case "block":
-		time.Sleep(3 * watchInterval)
+		time.Sleep(3 * watchdog.Interval)
 	}
 	return nil
 }
@@ -73,11 +74,11 @@ type (
 	slowLeaver struct{ tally }
 )
 
-func (*slowTicker) Tick(rooms.Room, time.Duration)               { time.Sleep(3 * watchInterval) }
-func (*slowLeaver) Leave(rooms.Room, rooms.Member, rooms.Reason) { time.Sleep(3 * watchInterval) }
+func (*slowTicker) Tick(rooms.Room, time.Duration)               { time.Sleep(3 * watchdog.Interval) }
+func (*slowLeaver) Leave(rooms.Room, rooms.Member, rooms.Reason) { time.Sleep(3 * watchdog.Interval) }
 
 func TestHandlerTimesAreExportedFromTheStart(t *testing.T) {
-	for want, handler := range map[string]rooms.Handler{"tick": &slowTicker{}, otherMethods: &slowLeaver{}} {
+	for want, handler := range map[string]rooms.Handler{"tick": &slowTicker{}, "other methods": &slowLeaver{}} {
 		synctest.Test(t, func(t *testing.T) {
 			v := newView(newMemStore())
 			n := startWith(t, v, testConfig(v, "a#1", []rooms.Kind{methods.Routed(rooms.Kind{Name: "reef", New: func() rooms.Handler { return handler }})}))

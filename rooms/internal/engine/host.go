@@ -39,6 +39,8 @@ import (
 // Host runs the rooms of one process. It starts rooms and serves the directory; everything else belongs to one of its
 // parts. Its methods are safe for concurrent use.
 type Host struct {
+	matchmaking
+
 	// The parts that code outside the engine calls.
 	Commands   *Commands
 	Records    *Records
@@ -58,13 +60,15 @@ type Host struct {
 	metrics *metrics
 	clock   *clock.Clock
 
-	table    *roomTable
-	gateways *gatewayLinks
-	migrator *migrator
-	incoming *incomingMigrations
+	table     *roomTable
+	gateways  *gatewayLinks
+	migrator  *migrator
+	incoming  *incomingMigrations
+	transfers *transfers
 
 	lease     *lease.Lease
 	claims    *claimer.Claimer
+	audit     *claimAudit
 	saves     *save.Service
 	archives  *receipts.Archives
 	reminders *reminders
@@ -110,6 +114,8 @@ func New(cfg Config) (*Host, error) {
 	h.gateways = newGatewayLinks(&h.cfg, h.metrics, h.table)
 	h.initMigration()
 	h.initBuilds()
+	h.matchmaking = matchmaking{h.table, h.gateways.redirects, h.metrics}
+	h.transfers = &transfers{&h.cfg, h.table, h.builds}
 	h.Commands = &Commands{h.table, h.archives, inflight.New(maxBackendCommands, "too many concurrent room commands")}
 	h.Records = &Records{h.claims, h.Health, h.table, h.log, h.archives, h.reminders}
 	targets := courierHost{&h.cfg, h.table, h.claims, h.Health}
@@ -130,7 +136,8 @@ func New(cfg Config) (*Host, error) {
 // initStore creates the parts that use the store.
 func (h *Host) initStore(stalls *history.Stalls) {
 	cfg := &h.cfg
-	lc := lease.Config{Node: cfg.Node, TTL: cfg.LeaseTTL, Revalidate: h.revalidateAll, Log: h.log, Metrics: cfg.Metrics}
+	h.audit = &claimAudit{store: cfg.Store, table: h.table, log: h.log}
+	lc := lease.Config{Node: cfg.Node, TTL: cfg.LeaseTTL, Revalidate: h.audit.revalidateAll, Log: h.log, Metrics: cfg.Metrics}
 	gc := lossguard.Config{Store: cfg.Store, LeaseTTL: cfg.LeaseTTL, Disposable: cfg.Disposable, NewestBackup: cfg.NewestBackup, Log: h.log}
 	if in := cfg.Inherited; in != nil {
 		lc.Inherited, lc.Taken = in.Lease, in.Leases
@@ -147,6 +154,7 @@ func (h *Host) initStore(stalls *history.Stalls) {
 		Node: cfg.Node, Store: cfg.Store, Health: h.Health, Rewrites: h.rewrites, Clock: h.clock, Rooms: h.table, MaxQueued: cfg.MaxActivations,
 		Shared: cfg.Shared, BeforeReplace: h.spareStored, Go: h.table.running.Go, Context: h.table.runCtx, Log: h.log,
 	})
+	h.audit.claims = h.claims
 	h.archives = receipts.New(receipts.Config{
 		Store: cfg.Store, Clock: h.clock, Rewrites: h.rewrites, Live: func(id wire.RoomID) bool { return h.table.find(id) != nil },
 		MaxRoomBytes: cfg.maxArchiveBytes, Log: h.log, Metrics: cfg.Metrics,
@@ -229,7 +237,7 @@ func (h *Host) Run(ctx context.Context) error {
 	defer stopLease()
 	var eg errgroup.Group
 	goAll(leased, &eg, h.Health.HoldLease)
-	goAll(services, &eg, h.Health.Run, h.saves.Run, h.claims.Run, h.auditClaims, h.rewrites.Run, h.Versions.Run, h.archives.Run,
+	goAll(services, &eg, h.Health.Run, h.saves.Run, h.claims.Run, h.audit.run, h.rewrites.Run, h.Versions.Run, h.archives.Run,
 		h.reminders.writer.Run, h.Supervisor.watch, h.gateways.rollCalls.Run, h.courier.Run, h.cfg.afterGate(h.builds.Run))
 	roomsCtx, stopRooms := context.WithCancelCause(services)
 	h.Handover.reserve()

@@ -98,7 +98,7 @@ func (i Instance) Read(now time.Time, to *Status) {
 		Listed: listedOf(s.listing, int(s.connected)), Max: cmp.Or(s.listing.Max, r.kind.MaxMembers), Spectators: int(s.watching),
 		Lasting: s.lasting, Numbers: append(to.Numbers[:0], s.numbers...), Tasks: int(s.tasks),
 		Age: now.Sub(r.began), Inputs: s.inputs, Ticks: s.ticks, Skipped: s.skipped, Lateness: late.value(),
-		Cost:  c.window.Recent(now.Sub(clockBase), r.calls.call.Load() != 0),
+		Cost:  c.window.Recent(now.Sub(clockBase), r.calls.InCall()),
 		Saves: s.saves, StateBytes: s.bytes, StoredBytes: r.save.StoredBytes(), BufferBytes: int(c.buffers),
 	}
 	if s.messages != nil {

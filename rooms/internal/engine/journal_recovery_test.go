@@ -10,6 +10,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
@@ -52,7 +53,7 @@ func TestLongJournalOfACrashedHostBecomesACheckpointUnasked(t *testing.T) {
 			if len(l.Journal.Entries) > 0 {
 				t.Fatalf("build %q: the journal still has %d entries", build, len(l.Journal.Entries))
 			}
-			stored := must(LoadStored(map[string]rooms.Kind{k.Name: must(k.Checked())}, id, l, nil, nil))
+			stored := must(copies.LoadStored(map[string]rooms.Kind{k.Name: must(k.Checked())}, id, l, nil, nil))
 			if n := stored.Handler().(*thinker).state.Thoughts; n != 100 {
 				t.Errorf("build %q: the checkpoint has %d commands", build, n)
 			}

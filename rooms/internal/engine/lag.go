@@ -7,6 +7,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/cluster/history"
 	"github.com/limpet-games/limpet/internal/base/cluster/link"
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
+	"github.com/limpet-games/limpet/rooms/internal/engine/watchdog"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -18,13 +19,13 @@ type lagWatch struct {
 	base   time.Time // origin of the times in a roomLag
 	stalls *history.Stalls
 
-	standstills standstills
+	standstills watchdog.Standstills
 }
 
 // roomLag is a room's part of the lagWatch.
 type roomLag struct {
-	began, ended time.Duration // its last step; owned by the loop
-	standstill   *standstill   // the last that the room has seen; owned by the loop
+	began, ended time.Duration        // its last step; owned by the loop
+	standstill   *watchdog.Standstill // the last that the room has seen; owned by the loop
 
 	// lostGateway holds why members lost their gateway, until the history has them; owned by the loop.
 	lostGateway map[wire.MemberID]string
@@ -61,11 +62,15 @@ func (w *lagWatch) delayed(r *room, cause history.Cause, from, to time.Time, why
 
 // check is called by the watchdog. It records the delays that keep rooms from recording any.
 func (w *lagWatch) check(now time.Time, next time.Duration, rooms []*room) {
-	w.standstills.beat(now, next, rooms)
+	if w.standstills.Beat(now, next) {
+		for _, r := range rooms {
+			r.box.Wake()
+		}
+	}
 	due := w.stalls.Beat(now, next)
 	pause, _ := w.stalls.Ends(now)
 	lapsed, valid := w.lease.LastLapse()
-	if lapsed = history.Later(lapsed, pause); valid.Before(due.Add(-watchInterval)) { // an earlier check has seen it
+	if lapsed = history.Later(lapsed, pause); valid.Before(due.Add(-watchdog.Interval)) { // an earlier check has seen it
 		lapsed = valid
 	}
 	stalled := now.Sub(due) >= history.LagThreshold || valid.Sub(lapsed) >= history.LagThreshold
@@ -95,7 +100,7 @@ func (r *room) noteStep(began time.Time) {
 		first = l.began
 	}
 	l.began, l.ended = start, end
-	if end-first < history.LagThreshold || r.calls.isAbandoned() {
+	if end-first < history.LagThreshold || r.calls.Abandoned() {
 		return
 	}
 	now := w.base.Add(end)

@@ -11,12 +11,19 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
+// matchmaking answers the directory's questions about seats in the host's rooms. Its methods are safe for concurrent use.
+type matchmaking struct {
+	table     *roomTable
+	redirects *redirects
+	metrics   *metrics
+}
+
 // Open returns open rooms for matchmaking, those with the most players present first. It implements directory.Host.
-func (h *Host) Open(kind string, f wire.Filter, most int) (open []directory.OpenRoom, more bool) {
+func (m matchmaking) Open(kind string, f wire.Filter, most int) (open []directory.OpenRoom, more bool) {
 	fullest := topk.New(most, func(a, b directory.OpenRoom) int {
 		return cmp.Or(cmp.Compare(b.Members+b.Reserved-b.Away, a.Members+a.Reserved-a.Away), cmp.Compare(a.Room, b.Room))
 	})
-	for o := range h.openRooms(kind, f.Places()) {
+	for o := range m.openRooms(kind, f.Places()) {
 		if f.Matches(o.Labels) {
 			fullest.Add(o)
 		}
@@ -25,9 +32,9 @@ func (h *Host) Open(kind string, f wire.Filter, most int) (open []directory.Open
 }
 
 // Page returns open rooms for a lobby listing, sorted by name. It implements directory.Host.
-func (h *Host) Page(kind string, f wire.Filter, after string, most int) (open []directory.OpenRoom, more bool) {
+func (m matchmaking) Page(kind string, f wire.Filter, after string, most int) (open []directory.OpenRoom, more bool) {
 	page := topk.New(most, func(a, b directory.OpenRoom) int { return cmp.Compare(a.Room, b.Room) })
-	for o := range h.openRooms(kind, f.Places()) {
+	for o := range m.openRooms(kind, f.Places()) {
 		if o.Room.Name() > after && f.Lists(o.Labels) {
 			page.Add(o)
 		}
@@ -36,10 +43,10 @@ func (h *Host) Page(kind string, f wire.Filter, after string, most int) (open []
 }
 
 // openRooms iterates over the open rooms of a kind that have so many free places.
-func (h *Host) openRooms(kind string, places int) iter.Seq[directory.OpenRoom] {
+func (m matchmaking) openRooms(kind string, places int) iter.Seq[directory.OpenRoom] {
 	return func(yield func(directory.OpenRoom) bool) {
 		now := time.Now()
-		for _, r := range h.table.all() {
+		for _, r := range m.table.all() {
 			if r.kind.Name != kind || r.hasEnded() {
 				continue
 			}

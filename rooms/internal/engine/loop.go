@@ -18,7 +18,7 @@ import (
 
 // Run implements runqueue.Job. It takes the room's next step, or all if it may not rest, and ends the instance if it is over.
 func (r *room) Run() {
-	r.calls.slot.RunsHere()
+	r.calls.Slot().RunsHere()
 	why := error(failedByGoexit)
 	defer func() { r.restOrEnd(why) }()
 	why = r.run(r.ctx)
@@ -36,11 +36,12 @@ func (r *room) restOrEnd(why error) {
 		return
 	}
 	defer r.host.table.running.Done()
-	if !r.calls.isAbandoned() {
+	if !r.calls.Abandoned() {
 		r.end(why)
 	}
-	if r.calls.isAbandoned() { // abandon has ended the instance
-		r.host.Supervisor.stuck.remove(r)
+	if r.calls.Abandoned() { // abandon has ended the instance
+		r.host.Supervisor.stuck.Remove(&r.calls.Calls)
+		r.log().Warn().Msg("stuck call of room code returned; its result is ignored")
 		return
 	}
 	r.host.table.unsaved.Done()
@@ -67,7 +68,7 @@ func (r *room) run(ctx context.Context) (why error) {
 }
 
 // mayRest is false in an isolated kind, where a crash is attributed to its room by goroutine ID.
-func (r *room) mayRest() bool { return r.calls.slot == nil }
+func (r *room) mayRest() bool { return r.calls.Slot() == nil }
 
 // prefetch loads what every step uses into the CPU's cache, which other rooms have filled since the last one.
 func (r *room) prefetch() {
@@ -189,10 +190,10 @@ func (r *room) report(began time.Time) error {
 
 // tick runs the ticks and timers that are due.
 func (r *room) tick(now time.Time) {
-	ran, code := r.actor.TicksRun(), r.calls.cost.code
+	ran, code := r.actor.TicksRun(), r.calls.Spent()
 	r.actor.Tick(now)
 	if r.actor.Failure() == nil {
-		r.actor.TicksTook(r.actor.TicksRun()-ran, r.calls.cost.code-code)
+		r.actor.TicksTook(r.actor.TicksRun()-ran, r.calls.Spent()-code)
 	}
 }
 
@@ -221,7 +222,7 @@ func (r *room) handleAll(ctx context.Context, now time.Time) error {
 		r.in.handled++
 		r.in.counts[ev.kind]++
 		said := r.out.Len()
-		r.calls.cost.timeInputs(ev.kind == evInput)
+		r.calls.TimeInputs(ev.kind == evInput)
 		err := r.handle(now, ev, r.in.batch.Payload(entry))
 		if ev.kind == evInput && r.out.Len() > said {
 			r.in.answered = true
@@ -231,7 +232,7 @@ func (r *room) handleAll(ctx context.Context, now time.Time) error {
 			err = r.failed()
 		}
 		if err == nil && r.out.Full() {
-			r.calls.cost.timeInputs(false)
+			r.calls.TimeInputs(false)
 			r.share(now)
 			err = r.emit(ctx)
 		}
@@ -239,7 +240,7 @@ func (r *room) handleAll(ctx context.Context, now time.Time) error {
 			return err
 		}
 	}
-	r.calls.cost.timeInputs(false)
+	r.calls.TimeInputs(false)
 	for from := range r.in.resends.After(now, &r.in.batch) {
 		// No input has the number 2^64-1, so the actor responds to it with the number that it expects.
 		r.actor.Input(now, from.port, from.who, ^wire.Input(0), nil)

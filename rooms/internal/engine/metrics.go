@@ -16,6 +16,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/engine/migration"
+	"github.com/limpet-games/limpet/rooms/internal/engine/watchdog"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -65,7 +66,7 @@ type kindMetrics struct {
 	moveBytes     prometheus.Observer
 	messages      messageCounters
 	cost          kindCost
-	handlers      *kindHandlers
+	handlers      *watchdog.Handlers
 	aliases       actor.AliasWatch
 }
 
@@ -156,7 +157,7 @@ func (m *metrics) addKinds(f factory, kinds map[string]*rooms.Kind) {
 			states: states.WithLabelValues(name), stateBytes: stateBytes.WithLabelValues(name),
 			statesLeftOut: leftOut.WithLabelValues(name),
 			diverged:      diverged.WithLabelValues(name),
-			handlers:      newKindHandlers(&m.calls, kinds[name]),
+			handlers:      watchdog.NewHandlers(&m.calls, kinds[name]),
 			endings:       endings.MustCurryWith(prometheus.Labels{"kind": name}),
 		}
 		for i, t := range eventNames {
@@ -230,7 +231,7 @@ func (k *kindMetrics) ended(why error) {
 type liveCollector struct {
 	kinds    map[string]*rooms.Kind
 	table    *roomTable
-	stuck    *stuckRooms
+	stuck    *watchdog.Stuck
 	draining func() bool
 }
 
@@ -266,7 +267,7 @@ func (c *liveCollector) Collect(ch chan<- prometheus.Metric) {
 	for name := range c.kinds {
 		by[name] = &sums{}
 	}
-	ch <- prometheus.MustNewConstMetric(descHanging, prometheus.GaugeValue, float64(c.stuck.count()))
+	ch <- prometheus.MustNewConstMetric(descHanging, prometheus.GaugeValue, float64(c.stuck.Count()))
 	draining := 0.0
 	if c.draining() {
 		draining = 1

@@ -2,8 +2,6 @@ package engine
 
 import (
 	"context"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
@@ -42,55 +40,14 @@ func (r *room) callRoll() {
 	}
 }
 
-// minStandstill is how late the watchdog must be for rooms to treat the delay as an outage.
-const minStandstill = 400 * time.Millisecond
-
-// standstill is a time in which the whole process did not run.
-type standstill struct{ from, to time.Time }
-
-// standstills detects them. Whoever runs first afterwards does, because a room's timer may fire before the watchdog's.
-type standstills struct {
-	due  atomic.Pointer[time.Time] // of the watchdog's next round; nil if that is not known
-	last atomic.Pointer[standstill]
-
-	mu    sync.Mutex  // serializes the recording of one
-	woken *standstill // the last for which the rooms were woken; owned by the watchdog
-}
-
-// latest returns the last standstill, or nil.
-func (s *standstills) latest(now time.Time) *standstill {
-	if due := s.due.Load(); due != nil && now.Sub(*due) >= minStandstill {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		if s.due.Load() == due {
-			s.last.Store(&standstill{due.Add(-watchInterval), now})
-			s.due.CompareAndSwap(due, nil)
-		}
-	}
-	return s.last.Load()
-}
-
-// beat is called by the watchdog, with the time until its next round.
-func (s *standstills) beat(now time.Time, next time.Duration, rooms []*room) {
-	last := s.latest(now)
-	s.due.Store(new(now.Add(next)))
-	if last == s.woken {
-		return
-	}
-	s.woken = last
-	for _, r := range rooms {
-		r.box.Wake()
-	}
-}
-
 // noteStandstill begins a step. It tells the room if the process has stood still since the previous one.
 func (r *room) noteStandstill(now time.Time) {
-	last := r.host.Supervisor.lag.standstills.latest(now)
+	last := r.host.Supervisor.lag.standstills.Latest(now)
 	if last == r.calls.lag.standstill {
 		return
 	}
 	r.calls.lag.standstill = last
-	if last.to.After(r.began) {
-		r.actor.Stalled(now, last.from)
+	if last.To.After(r.began) {
+		r.actor.Stalled(now, last.From)
 	}
 }

@@ -55,14 +55,14 @@ func (o *outside) Read(read route.Reading) {
 
 func (o *outside) RequestSeats(q transfer.SeatRequest) {
 	o.start(evTransferred, func(ctx context.Context) actor.Result {
-		a, err := o.host.sendTransfer(ctx, o.id, q)
+		a, err := o.host.transfers.sendTransfer(ctx, o.id, q)
 		return actor.SeatResult{Request: q, Response: a, Err: err}
 	})
 }
 
 func (o *outside) FindTarget(q transfer.TargetRequest) {
 	o.start(evTargetFound, func(ctx context.Context) actor.Result {
-		at, err := o.host.findTarget(ctx, q)
+		at, err := o.host.transfers.findTarget(ctx, q)
 		return actor.TargetResult{Request: q, Room: at.Room, Incarnation: at.Incarnation, Err: err}
 	})
 }

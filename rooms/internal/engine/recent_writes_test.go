@@ -99,7 +99,7 @@ func TestLateRevalidationLeavesAnUnloadedRoomReleased(t *testing.T) {
 		time.Sleep(1900 * time.Millisecond)
 		mem.DropRooms()
 		time.Sleep(2 * time.Second)
-		if err := h.revalidate(t.Context(), []*room{r}, h.lease.Holder(), func(*room) {}); err != nil {
+		if err := h.audit.revalidate(t.Context(), []*room{r}, h.lease.Holder(), func(*room) {}); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Second)

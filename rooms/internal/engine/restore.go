@@ -18,12 +18,10 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
 	"github.com/limpet-games/limpet/rooms/internal/engine/mailbox"
-	"github.com/limpet-games/limpet/rooms/internal/engine/quarantine"
 	"github.com/limpet-games/limpet/rooms/internal/engine/tasks"
 	"github.com/limpet-games/limpet/rooms/internal/save"
 	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
 	"github.com/limpet-games/limpet/snapshot"
-	"github.com/limpet-games/limpet/wire"
 )
 
 // load creates an instance from the result of a claim.
@@ -126,7 +124,8 @@ type prepared struct {
 // prepare decodes a room's state, without running the room's code.
 func (h *Host) prepare(k rooms.Kind, c snapshot.Claim, from startState, now time.Time) (p prepared, err error) {
 	defer recovered(&err)
-	p.calls, p.bytes = &callWatch{counts: handlerCounts{kind: h.metrics.kinds[k.Name].handlers}}, len(from.body)
+	p.calls, p.bytes = new(callWatch), len(from.body)
+	p.calls.CountIn(h.metrics.kinds[k.Name].handlers)
 	kind := h.kinds[k.Name]
 	p.actor, err = actor.Prepare(actor.Config{
 		Kind: kind, Room: c.Room, Incarnation: c.Incarnation, Epoch: c.Epoch, Labels: from.made.Labels,
@@ -139,7 +138,7 @@ func (h *Host) prepare(k rooms.Kind, c snapshot.Claim, from startState, now time
 		Journal: from.journal.Entries, JournalBase: from.journal.Base, Progress: from.progress.note,
 		Cooldowns: h.Supervisor.quarantine.CooldownsOf(c.Room), Survived: h.survivalReporter(kind, c.Room),
 		Rewind: h.Supervisor.quarantine.RewindOf(c.Room), Aliases: &h.metrics.kinds[k.Name].aliases,
-		Calls: p.calls, PerUser: h.Versions.PerUser, Build: h.Supervisor.quarantine.Build(),
+		Calls: &p.calls.Calls, PerUser: h.Versions.PerUser, Build: h.Supervisor.quarantine.Build(),
 		WasStored: from.seq > 0, Lost: &p.lost, Builds: h.builds, HidesOutages: h.cfg.Nodes != nil, Pulses: h.cfg.Nodes != nil,
 	}, now)
 	p.moved = h.holdMoved(k, c, from, len(p.lost) > 0)
@@ -161,11 +160,10 @@ func (h *Host) start(k rooms.Kind, g grant, p prepared, from startState, now tim
 func (h *Host) begin(k rooms.Kind, g grant, p prepared, from startState, now time.Time) (r *room, err error) {
 	defer recovered(&err)
 	a := p.actor
-	p.calls.slot, p.calls.actor = h.cfg.Isolated.Take(string(g.Claim.Room)), a
-	p.calls.slot.RunsHere()
+	p.calls.Watch(a, h.cfg.Isolated.Take(string(g.Claim.Room)))
 	defer func() {
 		if r == nil {
-			p.calls.releaseSlot()
+			p.calls.ReleaseSlot()
 		}
 	}()
 	if err := a.Begin(g.Claim.Epoch, now); err != nil {
@@ -211,37 +209,6 @@ func (h *Host) begin(k rooms.Kind, g grant, p prepared, from startState, now tim
 	}
 	r.box.Connect(&r.timer, h.cfg.Alarms) // the first step arms it
 	return r, nil
-}
-
-// LoadStored restores a stored room for inspection only. If trace is not nil, it is called for each journal entry.
-// If lost is not nil, it receives the stored data that this build has no place for.
-func LoadStored(kinds map[string]rooms.Kind, room wire.RoomID, l snapshot.LoadResult, lost *actor.Losses,
-	trace func(actor.Entry, *actor.Room)) (a *actor.Room, err error) {
-	defer func() {
-		if v := recover(); v != nil {
-			err = fmt.Errorf("panic: %v", v)
-		}
-	}()
-	k := kinds[room.Kind()]
-	if o, archived := snapshot.ReadOrigin(l.Note); archived {
-		l.Claim.Incarnation = o.Incarnation
-	}
-	c, err := envelope.Open(k.Name, l.Data, l.Journal)
-	if err != nil {
-		return nil, err
-	}
-	cfg := actor.Config{
-		Kind: &k, Room: room, Incarnation: l.Claim.Incarnation, Epoch: l.Claim.Epoch + 1, Host: "offline",
-		Journal: c.Journal.Entries, JournalBase: c.Journal.Base, Offline: true, Trace: trace, Lost: lost,
-		PerUser: func(kind string) bool { return kinds[kind].PerUser },
-	}
-	if cfg.Poisoned, err = quarantine.PoisonIn(l.Note); err != nil {
-		return nil, err
-	}
-	if l.Data != nil {
-		cfg.Saved, cfg.Age, cfg.StateVersion = c.Body, max(0, time.Since(c.At)), c.StateVersion
-	}
-	return actor.New(cfg, time.Now())
 }
 
 func seed() uint64 {

@@ -7,8 +7,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/rs/zerolog"
+
 	"github.com/limpet-games/limpet/internal/base/sys/fault"
 	"github.com/limpet-games/limpet/internal/base/sys/retry"
+	"github.com/limpet-games/limpet/rooms/internal/engine/claimer"
 	"github.com/limpet-games/limpet/rooms/internal/save/batch"
 	"github.com/limpet-games/limpet/snapshot"
 )
@@ -18,13 +21,21 @@ const (
 	auditPause    = 50 * time.Millisecond // between the calls of one, so that it does not hold up the rooms
 )
 
-// auditClaims periodically stops the instances that have lost their claim, until ctx is done. An operator can close a room in
+// claimAudit checks that the claims of live instances are still valid. Its methods are safe for concurrent use.
+type claimAudit struct {
+	store  snapshot.Store
+	table  *roomTable
+	claims *claimer.Claimer
+	log    zerolog.Logger
+}
+
+// run periodically stops the instances that have lost their claim, until ctx is done. An operator can close a room in
 // the store while its host is unreachable, and an instance that writes nothing would never notice.
-func (h *Host) auditClaims(ctx context.Context) error {
+func (a *claimAudit) run(ctx context.Context) error {
 	for retry.Sleep(ctx, auditInterval) {
-		for part := range slices.Chunk(h.table.all(), batch.MaxSize) {
-			if err := h.stopFenced(ctx, part); err != nil {
-				h.log.Debug().Err(err).Msg("failed to check claims")
+		for part := range slices.Chunk(a.table.all(), batch.MaxSize) {
+			if err := a.stopFenced(ctx, part); err != nil {
+				a.log.Debug().Err(err).Msg("failed to check claims")
 				break
 			}
 			retry.Sleep(ctx, auditPause)
@@ -34,14 +45,14 @@ func (h *Host) auditClaims(ctx context.Context) error {
 }
 
 // stopFenced notifies each instance whose claim the store has replaced or closed.
-func (h *Host) stopFenced(ctx context.Context, part []*room) error {
+func (a *claimAudit) stopFenced(ctx context.Context, part []*room) error {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	claims := make([]snapshot.Claim, len(part))
 	for i, r := range part {
 		claims[i] = r.claim
 	}
-	errs, err := h.cfg.Store.Check(ctx, claims)
+	errs, err := a.store.Check(ctx, claims)
 	for i, r := range part {
 		if i < len(errs) && errors.Is(errs[i], snapshot.ErrFenced) {
 			r.post(event{kind: evFenced})
@@ -52,9 +63,9 @@ func (h *Host) stopFenced(ctx context.Context, part []*room) error {
 
 // revalidateAll moves the claim of each live instance to a newly taken lease. Instances that have lost their claim
 // stop. After an error some results are unknown; retrying is safe.
-func (h *Host) revalidateAll(ctx context.Context, under snapshot.Holder) error {
-	for part := range slices.Chunk(h.table.all(), batch.MaxSize) {
-		if err := h.revalidate(ctx, part, under, (*room).fenceNow); err != nil {
+func (a *claimAudit) revalidateAll(ctx context.Context, under snapshot.Holder) error {
+	for part := range slices.Chunk(a.table.all(), batch.MaxSize) {
+		if err := a.revalidate(ctx, part, under, (*room).fenceNow); err != nil {
 			return err
 		}
 	}
@@ -62,7 +73,7 @@ func (h *Host) revalidateAll(ctx context.Context, under snapshot.Holder) error {
 }
 
 // revalidate is like revalidateAll, for some instances. It calls fenced for those that have lost their claim.
-func (h *Host) revalidate(ctx context.Context, part []*room, under snapshot.Holder, fenced func(*room)) error {
+func (a *claimAudit) revalidate(ctx context.Context, part []*room, under snapshot.Holder, fenced func(*room)) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	reqs := make([]snapshot.HoldRequest, len(part))
@@ -70,11 +81,11 @@ func (h *Host) revalidate(ctx context.Context, part []*room, under snapshot.Hold
 		reqs[i] = snapshot.HoldRequest{Claim: r.claim, Holder: under}
 	}
 	fault.Point("hold.before")
-	errs, err := h.cfg.Store.Hold(ctx, reqs)
+	errs, err := a.store.Hold(ctx, reqs)
 	fault.Point("hold.done")
 	for _, r := range part {
 		if r.hasEnded() { // the call may have undone the release of its claim
-			h.claims.Recent.RepeatNow(r.id)
+			a.claims.Recent.RepeatNow(r.id)
 		}
 	}
 	if err == nil && len(errs) != len(reqs) {

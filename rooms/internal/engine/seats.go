@@ -21,9 +21,9 @@ type reserveAnswer struct {
 }
 
 // Reserve reserves seats in a live room. It implements directory.Host.
-func (h *Host) Reserve(ctx context.Context, want directory.Reservation) (directory.OpenRoom, error) {
+func (m matchmaking) Reserve(ctx context.Context, want directory.Reservation) (directory.OpenRoom, error) {
 	notThere := wire.Refuse(wire.CodeNoRoom, "room is not on this host")
-	r := h.table.find(want.Room)
+	r := m.table.find(want.Room)
 	if r == nil || r.hasEnded() {
 		return directory.OpenRoom{}, notThere
 	}
@@ -39,7 +39,7 @@ func (h *Host) Reserve(ctx context.Context, want directory.Reservation) (directo
 	}
 	select {
 	case a := <-b.answer:
-		h.metrics.reserved(a.err)
+		m.metrics.reserved(a.err)
 		return a.room, a.err
 	case <-r.done:
 		return directory.OpenRoom{}, notThere

@@ -33,21 +33,21 @@ func (r *room) offerSeat(now time.Time, p *port, a *peer.Attach) bool {
 
 // SeatsOf returns a user's seats in the live rooms of a kind. If user is empty, it returns those of the member, for which it
 // visits all those rooms. It waits for rooms that are being restored, but not for any room's loop.
-func (h *Host) SeatsOf(ctx context.Context, kind, user string, member wire.MemberID) (seats []directory.Seat) {
-	for _, restored := range h.table.restoring(kind) {
+func (m matchmaking) SeatsOf(ctx context.Context, kind, user string, member wire.MemberID) (seats []directory.Seat) {
+	for _, restored := range m.table.restoring(kind) {
 		await(ctx, restored)
 	}
-	candidates := h.table.names.of(user)
+	candidates := m.table.names.of(user)
 	if user == "" {
-		candidates = h.table.all()
+		candidates = m.table.all()
 	}
 	for _, r := range candidates {
 		if r.kind.Name != kind || r.hasEnded() || (user == "" && !r.hasMember(member)) {
 			continue
 		}
-		for _, m := range (Instance{r}).Members() {
-			if m.Member == member || (user != "" && m.User() == user) {
-				seats = append(seats, directory.Seat{Room: r.id, Labels: r.want().Labels, Member: m.Member, Held: m.IsAway()})
+		for _, p := range (Instance{r}).Members() {
+			if p.Member == member || (user != "" && p.User() == user) {
+				seats = append(seats, directory.Seat{Room: r.id, Labels: r.want().Labels, Member: p.Member, Held: p.IsAway()})
 			}
 		}
 	}
@@ -55,8 +55,8 @@ func (h *Host) SeatsOf(ctx context.Context, kind, user string, member wire.Membe
 }
 
 // HasMoved reports whether a room is among the last maxRedirects that have migrated from this host.
-func (h *Host) HasMoved(id wire.RoomID) bool {
-	to, _ := h.gateways.redirects.find(id) // however long ago
+func (m matchmaking) HasMoved(id wire.RoomID) bool {
+	to, _ := m.redirects.find(id) // however long ago
 	return to.Room != ""
 }
 
@@ -94,13 +94,13 @@ func (r *room) hasMember(id wire.MemberID) bool {
 }
 
 // AwayUsers yields the users of the disconnected members in the live rooms of a kind and pool.
-func (h *Host) AwayUsers(kind, pool string, yield func(user string) bool) {
-	for _, r := range h.table.holding.all() {
+func (m matchmaking) AwayUsers(kind, pool string, yield func(user string) bool) {
+	for _, r := range m.table.holding.all() {
 		if r.kind.Name != kind || r.want().Labels[wire.PoolLabel] != pool {
 			continue
 		}
-		for _, m := range (Instance{r}).Members() {
-			if m.IsAway() && m.User() != "" && !yield(m.User()) {
+		for _, p := range (Instance{r}).Members() {
+			if p.IsAway() && p.User() != "" && !yield(p.User()) {
 				return
 			}
 		}

@@ -135,6 +135,6 @@ func TestHangingSharedIsGivenUp(t *testing.T) {
 			states := slices.DeleteFunc(l.list(), func(h heard) bool { return wire.TypeOf(h.frame) != wire.TypeState })
 			return watch(t, states, 100)["count"] == 9.0
 		})
-		until(t, "the call is back", func() bool { return h.Supervisor.stuck.count() == 0 })
+		until(t, "the call is back", func() bool { return h.Supervisor.stuck.Count() == 0 })
 	})
 }

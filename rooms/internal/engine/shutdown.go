@@ -27,7 +27,7 @@ func (h *Host) shutdown(stopRooms context.CancelCauseFunc, stopLease context.Can
 
 // unfinished names some of the rooms that have not stopped.
 func (h *Host) unfinished() []string {
-	names := h.Supervisor.stuck.names(10)
+	names := h.Supervisor.stuck.Names(10)
 	for _, r := range h.table.all() {
 		if names = append(names, string(r.id)); len(names) >= 10 {
 			break

@@ -11,19 +11,6 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-var _ actor.Observer = (*callWatch)(nil)
-
-// Serving attributes the step's events to a player.
-func (p *callWatch) Serving(who actor.Player) { p.counts.serving = who }
-
-// Receiving notes the sender of a message.
-func (p *callWatch) Receiving(from string) { p.counts.sender = from }
-
-// Panicked counts a panic by its handler and its player, so that a rollout can tell a heckler from a bad build.
-func (p *callWatch) Panicked(h actor.Handler, typ, player string) {
-	p.counts.kind.counter(h, typ).Panicked(player)
-}
-
 // countFailure records the kind and the cause of a room's failure, for the rollout that it may halt. how is a constant phrase.
 func countFailure(stats *callstats.Stats, id wire.RoomID, how string, cause error) {
 	text, _, _ := strings.Cut(cause.Error(), "\n")

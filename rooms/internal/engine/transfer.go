@@ -10,6 +10,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/cluster/link"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
+	"github.com/limpet-games/limpet/rooms/internal/engine/builds"
 	"github.com/limpet-games/limpet/rooms/internal/engine/hostcall"
 	"github.com/limpet-games/limpet/rooms/internal/kind/compat"
 	"github.com/limpet-games/limpet/rooms/internal/save/commit"
@@ -25,6 +26,14 @@ const (
 	transferTimeout  = 5 * time.Second // per transfer
 	transferAttempts = 3               // lookups, if the destination keeps moving
 )
+
+// transfers finds the rooms to which a host's rooms transfer members, and serves the requests of other hosts. Its methods are
+// safe for concurrent use.
+type transfers struct {
+	cfg    *Config
+	table  *roomTable
+	builds *builds.Mediator
+}
 
 // seatCall is a transfer.SeatRequest as the target room's host receives it.
 type seatCall struct {
@@ -42,11 +51,11 @@ type seatCall struct {
 }
 
 // sendTransfer requests seats in a room. It creates the room if necessary, unless that has responded before.
-func (h *Host) sendTransfer(ctx context.Context, from wire.RoomID, o transfer.SeatRequest) (a transfer.SeatResponse, err error) {
-	if h.cfg.Locate == nil {
+func (t *transfers) sendTransfer(ctx context.Context, from wire.RoomID, o transfer.SeatRequest) (a transfer.SeatResponse, err error) {
+	if t.cfg.Locate == nil {
 		return a, ErrNoDirectory
 	}
-	if _, perUser := h.cfg.kindInfo(o.Room.Kind()); perUser && !o.ForOwner && !o.Joined && o.Incarnation == 0 {
+	if _, perUser := t.cfg.kindInfo(o.Room.Kind()); perUser && !o.ForOwner && !o.Joined && o.Incarnation == 0 {
 		return a, actor.ErrStrangers
 	}
 	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
@@ -60,10 +69,10 @@ func (h *Host) sendTransfer(ctx context.Context, from wire.RoomID, o transfer.Se
 		Joined: o.Joined, Author: o.Author}
 	for range transferAttempts {
 		var at directory.Location
-		if at, err = h.cfg.Locate(ctx, q); err != nil {
+		if at, err = t.cfg.Locate(ctx, q); err != nil {
 			return a, fmt.Errorf("find room %s: %w", o.Room, err)
 		}
-		a, err = h.expectAt(ctx, at, &g)
+		a, err = t.expectAt(ctx, at, &g)
 		// A host's "no room" means that the room has just left that host, not that it has ended.
 		if e := (*wire.Error)(nil); !errors.As(err, &e) || e.Code != wire.CodeNone && e.Code != wire.CodeNoRoom {
 			return a, err
@@ -84,23 +93,23 @@ func (g *seatCall) payloads() (all []compat.Payload) {
 }
 
 // expectAt sends a call to the host that runs its destination room.
-func (h *Host) expectAt(ctx context.Context, at directory.Location, g *seatCall) (a transfer.SeatResponse, err error) {
-	if at.Node == h.cfg.Node {
-		return h.expectMembers(ctx, g)
+func (t *transfers) expectAt(ctx context.Context, at directory.Location, g *seatCall) (a transfer.SeatResponse, err error) {
+	if at.Node == t.cfg.Node {
+		return t.expectMembers(ctx, g)
 	}
-	reply, err := h.cfg.Mesh.Call(ctx, string(at.Node), at.Addr, callExpect, hostcall.Encode(g))
+	reply, err := t.cfg.Mesh.Call(ctx, string(at.Node), at.Addr, callExpect, hostcall.Encode(g))
 	if err != nil {
 		return a, err
 	}
 	return a, hostcall.Decode(reply, &a)
 }
 
-func (h *Host) handleExpect(ctx context.Context, _ *link.Link, body []byte) ([]byte, error) {
+func (t *transfers) handleExpect(ctx context.Context, _ *link.Link, body []byte) ([]byte, error) {
 	var g seatCall
 	if err := hostcall.Decode(body, &g); err != nil {
 		return nil, err
 	}
-	a, err := h.expectMembers(ctx, &g)
+	a, err := t.expectMembers(ctx, &g)
 	if err != nil {
 		return nil, err
 	}
@@ -108,15 +117,15 @@ func (h *Host) handleExpect(ctx context.Context, _ *link.Link, body []byte) ([]b
 }
 
 // expectMembers reserves seats in a live room, and returns once that is durable.
-func (h *Host) expectMembers(ctx context.Context, g *seatCall) (transfer.SeatResponse, error) {
-	if r := h.table.find(g.Room); r == nil || r.hasEnded() {
+func (t *transfers) expectMembers(ctx context.Context, g *seatCall) (transfer.SeatResponse, error) {
+	if r := t.table.find(g.Room); r == nil || r.hasEnded() {
 		return transfer.SeatResponse{}, notHere
 	}
 	// The room checks again when a member arrives. Waiting here spares the client that.
-	if v := compat.CheckAll(g.payloads(), h.builds.Check); v.Action == compat.Hold {
+	if v := compat.CheckAll(g.payloads(), t.builds.Check); v.Action == compat.Hold {
 		return transfer.SeatResponse{}, refusalOf(v)
 	}
-	if err := h.table.find(g.Room).give(ctx, &roomCommand{work: g}); err != nil {
+	if err := t.table.find(g.Room).give(ctx, &roomCommand{work: g}); err != nil {
 		return transfer.SeatResponse{}, err // the room may still write to g
 	}
 	return g.answer, nil

@@ -12,8 +12,8 @@ import (
 // This file finds or creates the target of a rooms.Transfer; see package transfer. The members follow in a message.
 
 // findTarget returns a running room for q.
-func (h *Host) findTarget(ctx context.Context, q transfer.TargetRequest) (at directory.Location, err error) {
-	cfg := &h.cfg
+func (t *transfers) findTarget(ctx context.Context, q transfer.TargetRequest) (at directory.Location, err error) {
+	cfg := t.cfg
 	if cfg.Locate == nil {
 		return at, ErrNoDirectory
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/internal/base/sys/pressure"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/engine/watchdog"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -53,14 +54,14 @@ func TestStuckRoomIsGivenUp(t *testing.T) {
 		p.moves(4, 4)
 		p.waitAck(t, 4, 4)
 		l.wait(t, "input failed", isTold(wire.TypeFailed))
-		if h.Supervisor.stuck.count() != 1 {
-			t.Errorf("%d calls are known to hang, want 1", h.Supervisor.stuck.count())
+		if h.Supervisor.stuck.Count() != 1 {
+			t.Errorf("%d calls are known to hang, want 1", h.Supervisor.stuck.Count())
 		}
-		if stack := stackOf("tally/one"); !strings.Contains(stack, "(*tally).Input") || stackOf("tally/two") != "" {
+		if stack := watchdog.StackOf("tally/one"); !strings.Contains(stack, "(*tally).Input") || watchdog.StackOf("tally/two") != "" {
 			t.Errorf("the stack of the call is %q", stack)
 		}
 		close(hold)
-		until(t, "the call is back", func() bool { return h.Supervisor.stuck.count() == 0 })
+		until(t, "the call is back", func() bool { return h.Supervisor.stuck.Count() == 0 })
 		time.Sleep(time.Second)
 		if got := l.messages(7); !slices.Equal(got, []string{"move 4"}) {
 			t.Errorf("messages: %q, want none of the copy that was given up", got)
@@ -92,7 +93,7 @@ func TestStuckRoomGoesElsewhere(t *testing.T) {
 			t.Errorf("epoch %d after %d", loc.Epoch, first.at.Epoch)
 		}
 		close(hold)
-		until(t, "the call is back", func() bool { return a.Supervisor.stuck.count() == 0 })
+		until(t, "the call is back", func() bool { return a.Supervisor.stuck.Count() == 0 })
 	})
 }
 

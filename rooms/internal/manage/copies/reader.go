@@ -13,6 +13,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/engine/quarantine"
 	"github.com/limpet-games/limpet/rooms/internal/save/codec"
 	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
 	"github.com/limpet-games/limpet/snapshot"
@@ -23,8 +24,6 @@ import (
 type Reader struct {
 	Store snapshot.Store
 	Kinds map[string]rooms.Kind // all that the program serves
-	// Load restores a room from its checkpoint and journal, for inspection.
-	Load func(map[string]rooms.Kind, wire.RoomID, snapshot.LoadResult, *actor.Losses, func(actor.Entry, *actor.Room)) (*actor.Room, error)
 	// NewTimer and Rest pace a scan. Rest returns how long to pause after some work.
 	NewTimer func() *timer.Timer
 	Rest     func(now time.Time, worked time.Duration) time.Duration
@@ -104,7 +103,7 @@ func (d *Reader) Replay(id wire.RoomID, l snapshot.LoadResult, lost *actor.Losse
 	if _, err := d.Kind(id.Kind()); err != nil {
 		return nil, err
 	}
-	return d.Load(d.Kinds, id, l, lost, nil)
+	return LoadStored(d.Kinds, id, l, lost, nil)
 }
 
 // Brief returns an error's text without the stack trace that may follow it.
@@ -122,4 +121,35 @@ func (d *Reader) NewPace() *pace.Job {
 	job := pace.Start(scanSlice, func(worked time.Duration) time.Duration { return min(d.Rest(time.Now(), worked), scanTime) })
 	job.Timer = d.NewTimer()
 	return job
+}
+
+// LoadStored restores a stored room for inspection only. If trace is not nil, it is called for each journal entry.
+// If lost is not nil, it receives the stored data that this build has no place for.
+func LoadStored(kinds map[string]rooms.Kind, room wire.RoomID, l snapshot.LoadResult, lost *actor.Losses,
+	trace func(actor.Entry, *actor.Room)) (a *actor.Room, err error) {
+	defer func() {
+		if v := recover(); v != nil {
+			err = fmt.Errorf("panic: %v", v)
+		}
+	}()
+	k := kinds[room.Kind()]
+	if o, archived := snapshot.ReadOrigin(l.Note); archived {
+		l.Claim.Incarnation = o.Incarnation
+	}
+	c, err := envelope.Open(k.Name, l.Data, l.Journal)
+	if err != nil {
+		return nil, err
+	}
+	cfg := actor.Config{
+		Kind: &k, Room: room, Incarnation: l.Claim.Incarnation, Epoch: l.Claim.Epoch + 1, Host: "offline",
+		Journal: c.Journal.Entries, JournalBase: c.Journal.Base, Offline: true, Trace: trace, Lost: lost,
+		PerUser: func(kind string) bool { return kinds[kind].PerUser },
+	}
+	if cfg.Poisoned, err = quarantine.PoisonIn(l.Note); err != nil {
+		return nil, err
+	}
+	if l.Data != nil {
+		cfg.Saved, cfg.Age, cfg.StateVersion = c.Body, max(0, time.Since(c.At)), c.StateVersion
+	}
+	return actor.New(cfg, time.Now())
 }

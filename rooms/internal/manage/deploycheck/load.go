@@ -10,7 +10,6 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/rehearsal"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/engine"
 	"github.com/limpet-games/limpet/rooms/internal/kind/gamedata"
 	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
 	"github.com/limpet-games/limpet/rooms/internal/manage/declared"
@@ -184,7 +183,7 @@ func loadRoom(kinds map[string]rooms.Kind, shifts declared.Shifts, room wire.Roo
 	var lost actor.Losses
 	if err == nil && (k.Durability != rooms.None() || l.Data != nil) {
 		var a *actor.Room
-		if a, err = engine.LoadStored(kinds, room, l, &lost, nil); err == nil {
+		if a, err = copies.LoadStored(kinds, room, l, &lost, nil); err == nil {
 			if _, _, err = a.Encode(); err != nil {
 				err = fmt.Errorf("its state cannot be saved again: %w", err)
 			}

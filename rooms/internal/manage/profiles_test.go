@@ -1,4 +1,4 @@
-package engine
+package manage
 
 import (
 	"fmt"
@@ -43,7 +43,7 @@ func TestProfilesAreFoundByIDAndName(t *testing.T) {
 		const crowd = 210 // more than one call lists
 		var cards sync.Map
 		var reads atomic.Int64
-		h := startLinked(t, newMemStore(), "a#1", rooms.Kind{
+		h := start(t, rooms.Kind{
 			Name: "profile", PerUser: true, Durability: rooms.Checkpoint(time.Second), EmptyAfter: 5 * time.Second,
 			New: func() rooms.Handler {
 				reads.Add(1)
@@ -53,13 +53,13 @@ func TestProfilesAreFoundByIDAndName(t *testing.T) {
 		play := func(user, name string) {
 			room := rooms.UserRoom("profile", user)
 			if _, exists := cards.Swap(room, nameCard{user, name}); exists {
-				activate(t, h.Host, wire.RoomID(room), wire.ModeJoin, 0)
-			} else if _, err := h.Create(t.Context(), wire.RoomID(room), 0, directory.Made{ID: wire.Instance{1}}); err != nil {
+				activate(t, h, wire.RoomID(room), wire.ModeJoin, 0)
+			} else if _, err := h.Engine.Create(t.Context(), wire.RoomID(room), 0, directory.Made{ID: wire.Instance{1}}); err != nil {
 				t.Fatal(err)
 			}
 		}
 		page := func(o api.ProfilesOrder) api.ProfilesPage {
-			p, err := h.admin().Profiles(t.Context(), o)
+			p, err := h.Profiles(t.Context(), o)
 			if err != nil || p.Unreadable > 0 || len(p.Profiles) > api.MaxProfiles {
 				t.Fatalf("%+v: %+v, %v", o, p, err)
 			}
@@ -90,7 +90,7 @@ func TestProfilesAreFoundByIDAndName(t *testing.T) {
 			play(fmt.Sprint("u", n), fmt.Sprint("Salty Gull ", n))
 		}
 		time.Sleep(time.Minute)
-		if n := len(h.table.all()); n > 0 {
+		if n := h.Engine.Rooms(); n > 0 {
 			t.Fatalf("%d rooms are still loaded", n)
 		}
 		finds("SALTY", "Ann: Salty")
@@ -116,11 +116,11 @@ func TestProfilesAreFoundByIDAndName(t *testing.T) {
 		time.Sleep(time.Minute)
 		finds("οδυσσευς", "")
 		finds("nobody", "odysseus: Nobody")
-		if _, err := h.admin().CloseStored(t.Context(), api.RoomOrder{Room: "profile/odysseus"}); err != nil {
+		if _, err := h.CloseStored(t.Context(), api.RoomOrder{Room: "profile/odysseus"}); err != nil {
 			t.Fatal(err)
 		}
 		finds("nobody", "")
-		if _, err := h.admin().Profiles(t.Context(), api.ProfilesOrder{Text: strings.Repeat("x", 300)}); err == nil {
+		if _, err := h.Profiles(t.Context(), api.ProfilesOrder{Text: strings.Repeat("x", 300)}); err == nil {
 			t.Error("a text that no name can contain is accepted")
 		}
 	})

@@ -1,6 +1,6 @@
 //go:build !race
 
-package engine
+package manage
 
 import (
 	"errors"
@@ -38,13 +38,13 @@ func TestLargeStateIsRefusedBeforeItIsConverted(t *testing.T) {
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(1 << 30))
 	synctest.Test(t, func(t *testing.T) {
 		const room = "canvas/blank"
-		h := startLinked(t, newMemStore(), "a#1", rooms.Kind{Name: "canvas", EmptyAfter: time.Hour, New: func() rooms.Handler { return new(blankCanvas) }})
-		activate(t, h.Host, room, wire.ModeCreate, 0)
+		h := start(t, rooms.Kind{Name: "canvas", EmptyAfter: time.Hour, New: func() rooms.Handler { return new(blankCanvas) }})
+		activate(t, h, room, wire.ModeCreate, 0)
 		time.Sleep(10 * time.Second) // until it is saved
 		export := func(o api.ExportOrder) func() error {
 			return func() error {
 				o.Room = room
-				_, err := h.admin().Export(t.Context(), o)
+				_, err := h.Export(t.Context(), o)
 				return err
 			}
 		}
@@ -53,7 +53,7 @@ func TestLargeStateIsRefusedBeforeItIsConverted(t *testing.T) {
 			want string
 		}{
 			"saved": {func() error {
-				d, err := h.admin().SavedRoom(t.Context(), about(room))
+				d, err := h.SavedRoom(t.Context(), api.RoomOrder{Room: room})
 				return errors.Join(err, errors.New(d.Error))
 			}, reason.TextTooLargeToShow},
 			"console":       {export(api.ExportOrder{From: api.FromStore, WithOrder: true}), reason.TextTooLargeToShow},
@@ -61,7 +61,7 @@ func TestLargeStateIsRefusedBeforeItIsConverted(t *testing.T) {
 			"stored export": {export(api.ExportOrder{From: api.FromStore}), "one field at a time"},
 			"small field":   {export(api.ExportOrder{Field: "Strokes"}), ""},
 			"edit": {func() error {
-				_, err := h.admin().Import(t.Context(), api.ImportOrder{Room: room, Field: "Strokes", State: []byte("1"), DryRun: true})
+				_, err := h.Import(t.Context(), api.ImportOrder{Room: room, Field: "Strokes", State: []byte("1"), DryRun: true})
 				return err
 			}, "too large to search or edit"},
 		} {

@@ -1,4 +1,4 @@
-package engine
+package watchdog
 
 import (
 	"errors"
@@ -21,15 +21,16 @@ var handlerNames = [...]string{
 // The names for time that cannot be attributed to one handler.
 const otherMethods, tickOrState, inputOrRequest = "other methods", "tick or state", "input or request"
 
-// kindHandlers holds the counters of a kind's handlers. It is constant.
-type kindHandlers struct {
+// Handlers holds the counters of a kind's handlers. It is constant.
+type Handlers struct {
 	untyped [len(handlerNames)]*callstats.Counter
 	typed   [len(handlerNames)]map[string]*callstats.Counter
 	timed   map[string]*callstats.Counter // by the names that ended uses
 }
 
-func newKindHandlers(stats *callstats.Stats, k *rooms.Kind) *kindHandlers {
-	all := &kindHandlers{timed: map[string]*callstats.Counter{}}
+// NewHandlers returns the counters of a kind, which it adds to stats.
+func NewHandlers(stats *callstats.Stats, k *rooms.Kind) *Handlers {
+	all := &Handlers{timed: map[string]*callstats.Counter{}}
 	stats.Timer(callstats.Handler{Kind: k.Name, Name: handlerNames[actor.OnTick]})
 	for h, name := range handlerNames {
 		all.untyped[h], all.typed[h] = stats.Counter(callstats.Handler{Kind: k.Name, Name: name}), map[string]*callstats.Counter{}
@@ -53,7 +54,7 @@ func handlerName(method string) string {
 	return strings.ToLower(method)
 }
 
-func (k *kindHandlers) counter(h actor.Handler, typ string) *callstats.Counter {
+func (k *Handlers) counter(h actor.Handler, typ string) *callstats.Counter {
 	if c := k.typed[h][typ]; c != nil {
 		return c
 	}
@@ -62,7 +63,7 @@ func (k *kindHandlers) counter(h actor.Handler, typ string) *callstats.Counter {
 
 // handlerCounts counts a room's calls. It is owned by the goroutine that runs the room, except for samples.
 type handlerCounts struct {
-	kind *kindHandlers
+	kind *Handlers
 	// Consecutive inputs of one type that have worked are added at once, because all rooms of a kind share its counter.
 	last   *callstats.Counter
 	worked int32
@@ -133,7 +134,7 @@ func (c *handlerCounts) flushWorked() {
 }
 
 func (c *handlerCounts) attribute(to *callstats.Counter) {
-	to.Took(time.Duration(c.samples.Swap(0)) * watchInterval)
+	to.Took(time.Duration(c.samples.Swap(0)) * Interval)
 }
 
 // ended attributes the samples to the room's current call. If that has returned, and is one that reports its result,

@@ -1,4 +1,4 @@
-package engine
+package watchdog
 
 import (
 	"fmt"
@@ -8,9 +8,9 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// stackOf returns the stack of the goroutine that is running a room, or "" if there is none. It finds that by the labels
-// of room.awake in a profile, which unlike runtime.Stack does not stop the other rooms for long.
-func stackOf(id wire.RoomID) string {
+// StackOf returns the stack of the goroutine that is running a room, or "" if there is none. It finds that by its label
+// "room" in a profile, which unlike runtime.Stack does not stop the other rooms for long.
+func StackOf(id wire.RoomID) string {
 	var profile strings.Builder
 	_ = pprof.Lookup("goroutine").WriteTo(&profile, 1) // a Builder does not fail
 	label := fmt.Sprintf("%q:%q}\n", "room", id)

@@ -1,4 +1,4 @@
-package engine
+package watchdog
 
 import (
 	"time"
@@ -8,23 +8,23 @@ import (
 
 // Room code is not to blame for time in which other processes, a quota or a hypervisor kept its process from running.
 
-// cpuReading is the process's CPU time at one moment.
-type cpuReading struct {
+// CPUReading is the process's CPU time at one moment.
+type CPUReading struct {
 	at             time.Time
 	used, withheld time.Duration // sums over its threads
 }
 
-// readCPU returns the current reading. Where the system does not tell, nothing counts as withheld.
-func (c *Config) readCPU() *cpuReading {
+// ReadCPU returns the current reading. If read is nil, or the system does not tell, nothing counts as withheld.
+func ReadCPU(read func() pressure.CPU) *CPUReading {
 	var cpu pressure.CPU
-	if c.CPU != nil {
-		cpu = c.CPU()
+	if read != nil {
+		cpu = read()
 	}
-	return &cpuReading{at: time.Now(), used: cpu.Used, withheld: cpu.Queued + cpu.Stolen}
+	return &CPUReading{at: time.Now(), used: cpu.Used, withheld: cpu.Queued + cpu.Stolen}
 }
 
-// couldRun returns the part of d, which has passed since an earlier reading, in which the process could run.
-func (c *cpuReading) couldRun(d time.Duration, earlier *cpuReading) time.Duration {
+// CouldRun returns the part of d, which has passed since an earlier reading, in which the process could run.
+func (c *CPUReading) CouldRun(d time.Duration, earlier *CPUReading) time.Duration {
 	withheld := c.withheld - earlier.withheld
 	if withheld <= 0 {
 		return d

@@ -1,4 +1,4 @@
-package engine
+package manage
 
 import (
 	"fmt"
@@ -9,7 +9,6 @@ import (
 
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -19,7 +18,7 @@ func TestScanRestsBetweenRooms(t *testing.T) {
 		const count, perRoom, scanTime = 110, 20 * time.Millisecond, time.Second // more rooms than one call lists
 		var scanning atomic.Bool
 		var worked time.Time
-		h := startLinked(t, newMemStore(), "a#1", methods.Routed(rooms.Kind{Name: "slow", Durability: rooms.Checkpoint(time.Second), New: func() rooms.Handler {
+		h := start(t, rooms.Kind{Name: "slow", Durability: rooms.Checkpoint(time.Second), New: func() rooms.Handler {
 			if scanning.Load() {
 				if time.Since(worked) == 0 {
 					t.Error("a room was read directly after another")
@@ -27,17 +26,17 @@ func TestScanRestsBetweenRooms(t *testing.T) {
 				time.Sleep(perRoom)
 				worked = time.Now()
 			}
-			return &tally{}
-		}}))
+			return new(counter)
+		}})
 		for n := range count {
-			activate(t, h.Host, wire.Room("slow", fmt.Sprint(n)), wire.ModeJoinOrCreate, 0)
+			activate(t, h, wire.Room("slow", fmt.Sprint(n)), wire.ModeJoinOrCreate, 0)
 		}
 		time.Sleep(2 * time.Second)
 		scanning.Store(true)
 		began, found := time.Now(), 0
 		for o := (api.ScanOrder{Kind: "slow"}); found == 0 || o.After != ""; {
 			asked := time.Now()
-			page, err := h.admin().Scan(t.Context(), o)
+			page, err := h.Scan(t.Context(), o)
 			if took := time.Since(asked); err != nil || len(page.Rooms) == 0 || took > scanTime+3*perRoom {
 				t.Fatalf("a page of %d rooms took %v: %v", len(page.Rooms), took, err)
 			}
