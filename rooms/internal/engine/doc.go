@@ -16,21 +16,36 @@
 //   - Migration: move.go has the protocol; move_out.go, move_in.go.
 //   - End: closing.go, ending.go.
 //
-// [Host] starts rooms and serves the directory. Its parts own everything else, and none of them holds the Host:
+// [Host] starts rooms and serves the directory. Its parts own everything else, and none of them holds the Host. Those that
+// need no live room are packages of their own:
+//
+//   - storehealth: the host's lease, and outages and rollbacks of the store.
+//   - lossguard: keeps rooms from starting on a store that has lost confirmed writes.
+//   - claimer: claims and tombstones.
+//   - recentwrites (below package save): repeats writes after a rollback. Every kind of write to the store must register with it.
+//   - receipts: the archives of idempotency keys.
+//   - stateversion and builds: state versions and other builds during a rolling upgrade.
+//   - drain and balance: which rooms migrate, and when.
+//
+// The others work on the live rooms:
 //
 //   - roomTable (table.go): the live and starting rooms.
 //   - gatewayLinks (links*.go): messages from gateways, and backpressure.
-//   - claimer (claims*.go): claims and tombstones.
-//   - [StoreHealth] and storeHeartbeat (store_*.go): store outages and data loss.
-//   - rewrite.Scheduler: repeats after a data loss. Every kind of write to the store must register with it.
-//   - [Supervisor]: rooms that panic, hang or fail to load (quarantine.go, watchdog.go, broken.go).
-//   - reminders (reminders*.go, tasks*.go): tasks, also those of crashed or closed rooms, with package reminder.
-//   - courier.Courier (messages*.go): messages between rooms.
-//   - migrator and incomingMigrations: migrations, which packages drain and balance schedule.
+//   - [Supervisor]: rooms that panic, hang or fail to load, with packages watchdog and quarantine.
+//   - claimAudit (revalidate.go): stops the instances that have lost their claim.
+//   - reminders (reminders*.go): starts rooms for their tasks and alarms, with packages reminder and tasks.
+//   - courier.Courier (messages*.go), transfers (transfer*.go) and [Commands]: what reaches a room from other rooms and backends.
+//   - migrator and incomingMigrations: migrations.
 //   - [Handover] (handover*.go): restarts in place.
-//   - [Versions]: state versions during a rolling upgrade.
-//   - [Commands] and [Data]: commands of operators and backends for live rooms.
-//   - stored.Rooms and retention.Service (stored_host.go): the rooms that no host runs.
 //
 // A new feature gets a part of its own.
+//
+// # Operators' features
+//
+// The engine knows none of them. Package manage builds them on what it offers:
+//
+//   - [Hooks] are called at the turning points of a room's life.
+//   - An [Instance] shows what a live room has published.
+//   - A [Command] runs in a room's loop, and may restart the room with an [Edit].
+//   - [Records] reads and writes the rooms that no host runs.
 package engine
