@@ -7,6 +7,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms/internal/engine/claim"
 	"github.com/limpet-games/limpet/rooms/internal/engine/claimer"
+	"github.com/limpet-games/limpet/rooms/internal/engine/move"
 )
 
 // HoldsClaim reports whether the instance may save, unload or migrate.
@@ -57,7 +58,7 @@ func responseOf(err error) claim.Event {
 		return claim.Granted
 	case claimer.IsDenial(err):
 		return claim.Denied
-	case errors.Is(err, errHandOffUnanswered):
+	case errors.Is(err, move.ErrUnanswered):
 		return claim.Unanswered
 	}
 	return claim.Failed

@@ -13,7 +13,7 @@ var clockBase = time.Now()
 type roomCost struct {
 	// Owned by the goroutine that runs the room.
 	late           time.Duration // of the timer that caused this step
-	ticks, skipped uint32        // those of roomStats at the end of the last step, modulo 2^32
+	ticks, skipped uint32        // those of the room's meter at the end of the last step, modulo 2^32
 	holds          uint32        // Lease.Holds at that time
 	blocked        bool          // this step has waited for another host
 
@@ -35,7 +35,7 @@ func (r *room) account(began time.Time) {
 	if holds := r.host.lease.Holds(); c.blocked || holds != c.holds { // neither the room nor the machine is at fault
 		took, waited, c.holds = min(took, r.calls.Spent()), 0, holds
 	} else if overtaken && late > 0 { // the timer of a room that is always behind never gets its turn
-		r.recordLateness(began, late)
+		r.stats.Late(&r.metrics.meter, began, late)
 	}
 	code, sent := r.calls.Spent(), r.out.Delivered
 	busy := max(took, code) // Start runs before the first step
@@ -46,9 +46,9 @@ func (r *room) account(began time.Time) {
 	own, delay := inSeconds(took), inSeconds(took+waited)
 	step := cost.Sums{
 		Busy: inSeconds(busy), Code: inSeconds(code), Lag: delay * delay, OwnLag: own * own, Sent: float32(sent),
-		Ticks: float32(uint32(r.stats.ticks) - c.ticks), Skipped: float32(uint32(r.stats.skipped) - c.skipped),
+		Ticks: float32(uint32(r.stats.Ticks) - c.ticks), Skipped: float32(uint32(r.stats.Skipped) - c.skipped),
 	}
-	c.ticks, c.skipped = uint32(r.stats.ticks), uint32(r.stats.skipped)
+	c.ticks, c.skipped = uint32(r.stats.Ticks), uint32(r.stats.Skipped)
 	r.status.mu.Lock()
 	if c.window.Add(start, end, &step) { // once per bucket, which saves a cache miss
 		c.buffers = int32(r.actor.ResumeLogBytes())

@@ -53,7 +53,7 @@ func (c costCollector) Collect(ch chan<- prometheus.Metric) {
 	sizes := map[string]int{}
 	for _, r := range c.table.all() {
 		r.status.mu.Lock()
-		sizes[r.kind.Name] += r.status.bytes
+		sizes[r.kind.Name] += int(r.status.bytes)
 		r.status.mu.Unlock()
 	}
 	for name, k := range c.kinds {

@@ -246,7 +246,7 @@ func TestStarvedHostDoesNotBlameTheStore(t *testing.T) {
 		}
 		w.latency.Store(int64(time.Hour))
 		for range 8 {
-			w.Supervisor.lag.stalls.Beat(time.Now().Add(-time.Second), 0) // the watchdog's next check is that late
+			w.Supervisor.lag.Check(time.Now().Add(-time.Second), 0) // the watchdog's next check is that late
 			time.Sleep(time.Second)
 		}
 		if !w.Health.Starved() || blamed() {
@@ -322,7 +322,7 @@ func TestOverdueTimerCountsAsLateWhenAnEventWakesTheRoom(t *testing.T) {
 		due := time.Now().Add(-200 * time.Millisecond)
 		r.timer.Set(due.Add(-time.Hour), due, false) // it takes an hour to fire
 		r.account(time.Now())
-		if got := r.stats.late.value(); got != 200*time.Millisecond {
+		if got := r.stats.Lateness(time.Now()); got != 200*time.Millisecond {
 			t.Errorf("lateness is %v, want 200ms", got)
 		}
 	})
@@ -337,7 +337,7 @@ func TestWaitingIsNotARoomsOwnLag(t *testing.T) {
 		r := h.table.find("tally/one") // asleep, so the test can act as its loop
 		for range 20 {
 			time.Sleep(400 * time.Millisecond)
-			r.observeLateness(time.Now(), 400*time.Millisecond)
+			r.calls.cost.late = 400 * time.Millisecond
 			r.account(time.Now())
 		}
 		for seen := range h.admin().Costs {

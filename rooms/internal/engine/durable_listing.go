@@ -56,6 +56,16 @@ func (d *durableListing) update(now Listed, depends, stored uint64) {
 	}
 }
 
+// hide is like update, but returns the listing without the labels and seats that are not yet durable. d is nil in a room
+// without a journal.
+func (d *durableListing) hide(l actor.Listing, connected int, depends, stored uint64) actor.Listing {
+	if d != nil {
+		d.update(listedOf(l, connected), depends, stored)
+		l.Labels, l.Open = d.Labels, d.Open && l.Open
+	}
+	return l
+}
+
 // DurableListed returns the room's listing, as far as it is durable in a room with a journal. known is false until the
 // instance has published one. The response to a Command that waits for the journal comes after that.
 func (i Instance) DurableListed() (l Listed, known bool) {

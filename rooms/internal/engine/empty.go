@@ -8,11 +8,7 @@ import "time"
 func (r *room) noteEmpty(now time.Time, ended bool) {
 	received := r.actor.TakeReceived()
 	r.idle.Step(now, ended || r.reserved.Taken() > 0 || r.actor.Needs().InUse, received)
-	if s := r.messages; s != nil {
-		if busy := r.actor.HasMessages(); busy || s.busy {
-			s.busy, s.busyAt = busy, now
-		}
-	}
+	r.messages.Step(now, r.actor)
 	at := r.idle.RestAt(r.actor)
 	r.actor.Rest(now, !at.IsZero() && !now.Before(at))
 }
@@ -31,14 +27,9 @@ func (r *room) idleAt() time.Time {
 		return time.Time{}
 	case r.host.reminders.background.unloadsEarly(r, at):
 		return r.idle.EmptySince()
-	case r.messages != nil:
-		return later(at, r.messages.busyAt.Add(min(r.kind.EmptyAfter, answerWait)))
 	}
-	return at
+	return later(at, r.messages.StaysUntil(r.kind.EmptyAfter))
 }
-
-// answerWait is how long a room stays after its last exchange, because a packet that returns does not load it.
-const answerWait = time.Second
 
 // emptyAt returns when the room is next due to rest or to be unloaded, or zero.
 func (r *room) emptyAt() time.Time {

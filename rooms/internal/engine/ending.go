@@ -11,6 +11,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/sys/fault"
 	"github.com/limpet-games/limpet/rooms/internal/engine/claim"
 	"github.com/limpet-games/limpet/rooms/internal/engine/idle"
+	"github.com/limpet-games/limpet/rooms/internal/engine/move"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -300,7 +301,7 @@ func (r *room) continueUnder(g grant) {
 		return
 	}
 	from := startState{
-		body: body, seq: r.save.Seq(), version: cut.StateVersion(), migrationState: migrationState, maxTransit: moveTimeout, successor: true,
+		body: body, seq: r.save.Seq(), version: cut.StateVersion(), migrationState: migrationState, maxTransit: move.SendTimeout, successor: true,
 		journal: snapshot.Journal{Base: max(r.actor.Recorded(), g.Journal.Last())}, // skip a superseded instance's entries
 	}
 	var n *room

@@ -162,7 +162,7 @@ func fitting(all []*room, free int64, away bool) (n int) {
 	for i, r := range all {
 		s := &r.status
 		s.mu.Lock()
-		sorted[i] = cargo{room: r, players: int64(s.connected), size: handover.BlockBytes(s.bytes + besideLog)}
+		sorted[i] = cargo{room: r, players: int64(s.connected), size: handover.BlockBytes(int(s.bytes) + besideLog)}
 		if r.durable() && !s.refused && (s.changed.IsZero() || !away) {
 			sorted[i].spare = 1
 		}
@@ -369,7 +369,7 @@ func (r *room) migrateInstead(now time.Time) error {
 	if err != nil {
 		return nil
 	}
-	d := &departure{to: target{node: n.ID, addr: n.Link}, link: l, done: make(chan error, 1)}
+	d := newDeparture(target{node: n.ID, addr: n.Link}, l, 0)
 	over := r.moveOut(now, d)
 	h.metrics.moved(<-d.done, migration.Handover)
 	return over

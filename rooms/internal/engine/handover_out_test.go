@@ -39,7 +39,7 @@ func TestWhatSharedMemoryIsFor(t *testing.T) {
 	now := time.Now()
 	of := func(name string, k rooms.Kind, players, bytes int, change func(*status)) *room {
 		r := &room{id: wire.RoomID(name), kind: &k}
-		r.status.connected, r.status.bytes = int32(players), bytes
+		r.status.connected, r.status.bytes = int32(players), int32(bytes)
 		if change != nil {
 			change(&r.status)
 		}

@@ -3,12 +3,11 @@ package engine
 import (
 	"bytes"
 	"context"
-	"slices"
 	"time"
 
-	"github.com/limpet-games/limpet/internal/base/sys/recent"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/engine/exchange"
 	"github.com/limpet-games/limpet/rooms/internal/kind/compat"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/rooms/internal/mail/courier"
@@ -136,9 +135,6 @@ const (
 	OriginReclaimed // it continues an instance of this host under a new claim
 )
 
-// maxAuthors limits messageState.authors. Forgetting one only repeats the first call of a hook.
-const maxAuthors = 8
-
 // beforeMessage calls that hook if another build is about to change the room.
 func (r *room) beforeMessage(author compat.ID) {
 	if author == r.host.builds.ID() || author == compat.Unknown || !r.durable() {
@@ -148,11 +144,7 @@ func (r *room) beforeMessage(author compat.ID) {
 		return
 	}
 	if r.messages == nil {
-		r.messages = new(messageState)
+		r.messages = new(exchange.State)
 	}
-	first := !slices.Contains(r.messages.authors, author)
-	if first {
-		r.messages.authors = recent.Append(r.messages.authors, author, maxAuthors)
-	}
-	r.host.cfg.hooks.BeforeMessage(Loop{Instance{r}}, author, first)
+	r.host.cfg.hooks.BeforeMessage(Loop{Instance{r}}, author, r.messages.IsNewAuthor(author))
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/engine/claimer"
 	"github.com/limpet-games/limpet/rooms/internal/engine/drain"
 	"github.com/limpet-games/limpet/rooms/internal/engine/inflight"
+	"github.com/limpet-games/limpet/rooms/internal/engine/lag"
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
 	"github.com/limpet-games/limpet/rooms/internal/engine/lossguard"
 	"github.com/limpet-games/limpet/rooms/internal/engine/receipts"
@@ -110,7 +111,7 @@ func New(cfg Config) (*Host, error) {
 	h.initStore(stalls)
 	h.Supervisor = newSupervisor(&h.cfg, h.clock, h.table, h.claims)
 	h.Supervisor.calls = h.Calls
-	h.Supervisor.lag = lagWatch{log: cfg.History, lease: h.lease, base: time.Now(), stalls: stalls}
+	h.Supervisor.lag = lag.New(cfg.History, h.lease, stalls)
 	h.gateways = newGatewayLinks(&h.cfg, h.metrics, h.table)
 	h.initMigration()
 	h.initBuilds()
@@ -128,7 +129,7 @@ func New(cfg Config) (*Host, error) {
 	if cfg.Mesh != nil {
 		h.gateways.register(cfg.Mesh)
 		h.registerMoves(cfg.Mesh)
-		h.Supervisor.lag.register(cfg.Mesh)
+		h.Supervisor.lag.Register(cfg.Mesh)
 	}
 	return h, nil
 }
@@ -157,7 +158,7 @@ func (h *Host) initStore(stalls *history.Stalls) {
 	h.audit.claims = h.claims
 	h.archives = receipts.New(receipts.Config{
 		Store: cfg.Store, Clock: h.clock, Rewrites: h.rewrites, Live: func(id wire.RoomID) bool { return h.table.find(id) != nil },
-		MaxRoomBytes: cfg.maxArchiveBytes, Log: h.log, Metrics: cfg.Metrics,
+		MaxRoomBytes: cfg.maxArchiveBytes, Go: h.table.running.Go, Log: h.log, Metrics: cfg.Metrics,
 	})
 	h.reminders = newReminders(cfg, h.clock, h.kinds, h.table, h.Health, h.rewrites, h, h.claims)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/engine/cost"
+	"github.com/limpet-games/limpet/rooms/internal/engine/exchange"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -73,7 +74,7 @@ type Status struct {
 	Lasting    bool           // the room runs without members
 	Numbers    []actor.Number // that the room's code reports
 	Tasks      int            // that await a result
-	Messages   MessageStatus
+	Messages   exchange.Status
 
 	Age                    time.Duration // of the instance
 	Inputs, Ticks, Skipped uint64        // since its start
@@ -92,14 +93,12 @@ func (i Instance) Read(now time.Time, to *Status) {
 	r, s, c := i.r, &i.r.status, &i.r.calls.cost
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	late := s.late
-	late.turn(now)
 	*to = Status{
 		Listed: listedOf(s.listing, int(s.connected)), Max: cmp.Or(s.listing.Max, r.kind.MaxMembers), Spectators: int(s.watching),
-		Lasting: s.lasting, Numbers: append(to.Numbers[:0], s.numbers...), Tasks: int(s.tasks),
-		Age: now.Sub(r.began), Inputs: s.inputs, Ticks: s.ticks, Skipped: s.skipped, Lateness: late.value(),
+		Lasting: s.lasting, Numbers: append(to.Numbers[:0], s.meter.Numbers...), Tasks: int(s.tasks),
+		Age: now.Sub(r.began), Inputs: s.meter.Inputs, Ticks: s.meter.Ticks, Skipped: s.meter.Skipped, Lateness: s.meter.Lateness(now),
 		Cost:  c.window.Recent(now.Sub(clockBase), r.calls.InCall()),
-		Saves: s.saves, StateBytes: s.bytes, StoredBytes: r.save.StoredBytes(), BufferBytes: int(c.buffers),
+		Saves: s.saves, StateBytes: int(s.bytes), StoredBytes: r.save.StoredBytes(), BufferBytes: int(c.buffers),
 	}
 	if s.messages != nil {
 		to.Messages = *s.messages

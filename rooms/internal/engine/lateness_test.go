@@ -18,7 +18,7 @@ func TestRestIsNotLateness(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				h := start(t, newMemStore(), "a#1", kind)
 				var late atomic.Int64
-				h.metrics.kinds["tally"].lateness = prometheus.ObserverFunc(func(s float64) { late.Add(int64(s * 1e9)) })
+				h.metrics.kinds["tally"].meter.Lateness = prometheus.ObserverFunc(func(s float64) { late.Add(int64(s * 1e9)) })
 				_, p, _ := joined(t, h, "tally/one")
 				for i, rest := range []time.Duration{time.Second, 4 * time.Second, 13 * time.Second, time.Minute, time.Second} {
 					time.Sleep(rest)

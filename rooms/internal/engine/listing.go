@@ -51,7 +51,7 @@ func (m matchmaking) openRooms(kind string, places int) iter.Seq[directory.OpenR
 				continue
 			}
 			r.status.mu.Lock()
-			l, reserved, rev := r.status.listing, r.status.reserved, r.status.rev
+			l, reserved, rev := r.status.listing, int(r.status.reserved), r.status.rev
 			r.status.mu.Unlock()
 			if !l.Open {
 				continue

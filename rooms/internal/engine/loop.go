@@ -7,6 +7,7 @@ import (
 	"runtime/debug"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/cluster/history"
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/internal/base/sys/fault"
 	"github.com/limpet-games/limpet/internal/base/sys/prefetch"
@@ -80,7 +81,7 @@ func (r *room) prefetch() {
 	r.timer.Prefetch()
 	r.save.Prefetch()
 	r.reminded.Prefetch()
-	prefetch.Value(r.status.members)
+	r.members.Prefetch()
 	prefetch.Value(r.status.messages)
 	r.actor.Prefetch()
 }
@@ -117,10 +118,11 @@ func (r *room) step(ctx context.Context) error {
 // catchUp tells the room what has happened to its host since the last step: that the process has stood still, that the
 // machine was suspended, or that the store has failed or recovered.
 func (r *room) catchUp(now time.Time) {
-	r.noteStandstill(now)
-	if slept := r.host.Health.Suspended(); slept != r.suspended {
-		r.actor.Slept(now, slept-r.suspended, r.host.clock.At(now))
-		r.suspended = slept
+	if from, stoodStill := r.host.Supervisor.lag.Standstill(&r.calls.lag, r.began, now); stoodStill {
+		r.actor.Stalled(now, from)
+	}
+	if slept := r.calls.lag.Slept(r.host.Health.Suspended()); slept != 0 {
+		r.actor.Slept(now, slept, r.host.clock.At(now))
 	}
 	r.save.UpdateAcks(now)
 }
@@ -179,8 +181,8 @@ func (r *room) deliver(ctx context.Context, began time.Time) error {
 // report publishes the room's status and cost. Only then does it respond to commands, so that a listing reflects what was
 // acknowledged.
 func (r *room) report(began time.Time) error {
-	if err := r.measure(began); err != nil {
-		return err
+	if r.stats.Measure(began, r.actor) && r.failed() != nil {
+		return r.failed()
 	}
 	r.publish()
 	r.account(began)
@@ -245,7 +247,7 @@ func (r *room) handleAll(ctx context.Context, now time.Time) error {
 		// No input has the number 2^64-1, so the actor responds to it with the number that it expects.
 		r.actor.Input(now, from.port, from.who, ^wire.Input(0), nil)
 	}
-	r.stats.inputs += uint64(r.in.counts[evInput] + r.in.counts[evRequest])
+	r.stats.Inputs += uint64(r.in.counts[evInput] + r.in.counts[evRequest])
 	r.metrics.took(&r.in.counts, r.in.batch.Bytes(), r.in.batch.Dropped())
 	return nil
 }
@@ -294,8 +296,8 @@ func (r *room) handle(now time.Time, ev *event, payload []byte) error {
 	case evPortDown:
 		ev.port.down = true
 		delete(r.ports, ev.port)
-		r.noteLostPort(ev.port)
 		if ev.port.lost {
+			r.noteLostPort(ev.port)
 			r.actor.PortLost(now, ev.port)
 		} else {
 			r.actor.PortDown(now, ev.port)
@@ -358,8 +360,8 @@ func (r *room) attachWith(p *port, a *peer.Attach, attach func()) {
 
 // checkpointOrEnd starts a due checkpoint, or ends a room that is closed or idle.
 func (r *room) checkpointOrEnd(now time.Time) error {
-	r.archiveReceipts()
 	code, text, ended := r.actor.Ended()
+	r.archiveReceipts(ended)
 	if ended && r.actor.StopClosed(now) { // before the close is stored, because a restored room would not call Stop
 		if err := r.failed(); err != nil {
 			return err
@@ -369,8 +371,8 @@ func (r *room) checkpointOrEnd(now time.Time) error {
 	if ended && !r.actor.Needs().Open {
 		return r.closeRoom(now, code, text)
 	}
-	if ended && (r.actor.HasMessages() || !r.announceAt().IsZero()) {
-		r.awaitMessages(now)
+	if ended && !r.Closes() {
+		r.messages.Settle(now, r.actor)
 	}
 	if !ended && r.deletesNow() && r.box.CloseIfEmpty() {
 		return errUnused
@@ -396,16 +398,36 @@ func (r *room) checkpointOrEnd(now time.Time) error {
 	return nil
 }
 
-// arm sets the timer to the next deadline, which may be that of the next checkpoint.
+// arm sets the timer to the earliest deadline of the room and its parts. A paused room has only those of its saves.
 func (r *room) arm(now time.Time) {
 	due, saveBlocked := r.save.Next(now)
 	if !r.save.Paused() {
-		due = earliest(due, r.reserved.Next(), r.actor.Next(), r.emptyAt(), r.in.resends.Next(), r.measureAt(), r.memberListAt(),
-			r.announceAt(), r.reminded.Next(r.actor, r.began, now))
+		due = earliest(due, r.actor.Next(), r.reserved.Next(), r.emptyAt(), r.in.resends.Next(),
+			r.members.Next(r.actor.MemberChanges()), r.reminded.Next(r.actor, r.began, now))
+		if at := r.stats.Next(); !at.IsZero() && !r.save.AwaitsFailover() { // otherwise with the checkpoint
+			due = earliest(due, at)
+		}
+		if !r.Closes() {
+			due = earliest(due, r.messages.AnnounceAt())
+		}
 	}
 	if !due.IsZero() && due.Before(now) { // a deadline that had passed before this step must not count as lag
 		due = now
 	}
 	r.timer.Set(now, due, r.mayRest())
 	r.checkInvariants(saveBlocked)
+}
+
+// noteStep records the delay of a step that has taken long.
+func (r *room) noteStep(began time.Time) {
+	w := r.host.Supervisor.lag
+	from, to, slow := w.EndStep(&r.calls.lag, began)
+	if !slow || r.calls.Abandoned() {
+		return
+	}
+	why := "it took long to handle its ticks and inputs"
+	if r.movedTo != nil || r.moving.Load() || r.host.table.restarting.Load() {
+		why = "it restarted or moved"
+	}
+	w.Delayed(r.id, &r.status, history.CauseRoom, from, to, why)
 }

@@ -2,12 +2,12 @@ package engine
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/engine/claimer"
+	"github.com/limpet-games/limpet/rooms/internal/engine/exchange"
 	"github.com/limpet-games/limpet/rooms/internal/engine/mailbox"
 	"github.com/limpet-games/limpet/rooms/internal/engine/storehealth"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
@@ -72,35 +72,14 @@ func (h courierHost) Absent(ctx context.Context, id wire.RoomID) bool {
 	return err == nil && (l.Closed || l.Claim.Incarnation == 0) && h.health.Trusts(id)
 }
 
-// messageState is the state of an instance that uses messages. The loop owns it.
-type messageState struct {
-	counted  actor.MessageCounts // what the metrics include
-	closedAt time.Time           // when the room was first found closed with messages in progress
-	busyAt   time.Time           // the last step that has begun or ended with messages in progress
-	busy     bool                // it has ended so
-	overdue  bool                // those have outlasted closeGrace
-	authors  []uint64            // the other builds of whose messages the hooks know
-}
-
-// closeGrace is how long a closed room may take to settle its messages before its members learn of the close. Within
-// that time, they find the room's name free afterwards.
-const closeGrace = time.Second
-
-// noteMessages accounts for the messages of a batch of events.
-func (r *room) noteMessages() {
-	if r.messages == nil {
-		r.messages = new(messageState)
-	}
-	r.idle.Exchanged(r.actor)
-	r.reserved.ReleaseTransferred(r.actor)
-}
-
 // handlePacket passes a packet to the room, unless its tombstone is in flight. The next room of its name may then exist
 // already, and a response from this one would tell that room's peers that it has ended.
 func (r *room) handlePacket(now time.Time, p *mail.Packet) error {
 	if r.Closes() {
 		r.returnPacket(p)
-	} else if !r.keepsOutcomes(p) {
+	} else if withhold, again := exchange.Withhold(r.actor, p); again != nil {
+		r.host.cfg.hooks.PeerGone(again) // if its queue is full, the room's next acknowledgment returns too
+	} else if !withhold {
 		for i := range p.Messages {
 			r.beforeMessage(p.Messages[i].Author)
 		}
@@ -122,50 +101,7 @@ func (r *room) returnPacket(p *mail.Packet) {
 	}
 }
 
-// awaitMessages keeps a closed room's members waiting for up to closeGrace, while it settles its messages.
-func (r *room) awaitMessages(now time.Time) {
-	s := r.messages
-	if s == nil || s.overdue || r.Closes() {
-		return
-	}
-	if s.closedAt.IsZero() {
-		s.closedAt = now
-		r.actor.HoldAnnouncement(true)
-	}
-	if s.overdue = r.actor.Announced() || now.Sub(s.closedAt) >= closeGrace; s.overdue {
-		r.actor.Announce()
-	}
-}
-
-// announceAt returns when awaitMessages is due, or zero.
-func (r *room) announceAt() time.Time {
-	s := r.messages
-	inCloseGrace := s != nil && !s.closedAt.IsZero() && !s.overdue
-	if inCloseGrace && !r.Closes() {
-		return s.closedAt.Add(closeGrace)
-	}
-	return time.Time{}
-}
-
 // lingers reports whether a closed room may stay for long, because it waits for other rooms or its spectators.
 func (r *room) lingers() bool {
-	return r.actor.Needs().Lingers || r.messages != nil && r.messages.overdue && r.actor.HasMessages()
-}
-
-// keepsOutcomes reports whether the room must not learn yet that a sender is gone, because it would drop outcomes that
-// the store does not have. It has the packet checked again, with them.
-func (r *room) keepsOutcomes(p *mail.Packet) bool {
-	if p.Returned != mail.Gone || !p.Is(mail.Ack) {
-		return false
-	}
-	outcomes, durable := r.actor.Undelivered(p.To)
-	if slices.EqualFunc(outcomes, p.Outcomes, func(a, b mail.Outcome) bool { return a.Seq == b.Seq }) {
-		return false
-	}
-	if durable { // otherwise, or if the queue is full, the room's next acknowledgment returns too
-		again := *p
-		again.Outcomes = outcomes
-		r.host.cfg.hooks.PeerGone(&again)
-	}
-	return true
+	return r.actor.Needs().Lingers || r.messages.Overdue(r.actor)
 }

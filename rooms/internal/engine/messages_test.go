@@ -17,6 +17,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/engine/exchange"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -260,7 +261,7 @@ func TestClosedRoomWaitsForItsMessages(t *testing.T) {
 			began := time.Now()
 			p.input(1, "tally/b farewell")
 			l.wait(t, "the close", isGone(7, wire.CodeRoomClosed))
-			if took, closed := time.Since(began), c.load("tally/a").Closed; closed == stalls || (took == closeGrace) != stalls {
+			if took, closed := time.Since(began), c.load("tally/a").Closed; closed == stalls || (took == exchange.CloseGrace) != stalls {
 				t.Errorf("stalled %v: members learn of the close after %v; tombstone: %v", stalls, took, closed)
 			}
 			c.unreachable.Store(false)

@@ -15,6 +15,8 @@ import (
 	"github.com/limpet-games/limpet/internal/base/sys/metric"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/engine/exchange"
+	"github.com/limpet-games/limpet/rooms/internal/engine/meter"
 	"github.com/limpet-games/limpet/rooms/internal/engine/migration"
 	"github.com/limpet-games/limpet/rooms/internal/engine/watchdog"
 	"github.com/limpet-games/limpet/wire"
@@ -49,25 +51,20 @@ type metrics struct {
 
 // kindMetrics are the metrics of one kind. A room looks them up once.
 type kindMetrics struct {
-	events        [eventKinds]prometheus.Counter
-	payload       prometheus.Counter
-	drops         prometheus.Counter
-	batch         prometheus.Observer
-	lateness      prometheus.Observer
-	stuck         prometheus.Counter
-	ticks         prometheus.Counter
-	ticksSkipped  prometheus.Counter
-	states        prometheus.Counter
-	stateBytes    prometheus.Counter
-	statesLeftOut prometheus.Counter
-	diverged      prometheus.Counter
-	endings       *prometheus.CounterVec
-	movePause     prometheus.Observer
-	moveBytes     prometheus.Observer
-	messages      messageCounters
-	cost          kindCost
-	handlers      *watchdog.Handlers
-	aliases       actor.AliasWatch
+	events    [eventKinds]prometheus.Counter
+	payload   prometheus.Counter
+	drops     prometheus.Counter
+	batch     prometheus.Observer
+	stuck     prometheus.Counter
+	meter     meter.Metrics
+	diverged  prometheus.Counter
+	endings   *prometheus.CounterVec
+	movePause prometheus.Observer
+	moveBytes prometheus.Observer
+	messages  exchange.Counters
+	cost      kindCost
+	handlers  *watchdog.Handlers
+	aliases   actor.AliasWatch
 }
 
 // newMetrics creates the host's metrics and registers them, unless reg is nil.
@@ -151,14 +148,15 @@ func (m *metrics) addKinds(f factory, kinds map[string]*rooms.Kind) {
 		k := &kindMetrics{
 			movePause: pause.WithLabelValues(name), moveBytes: moveSize.WithLabelValues(name), messages: messages(name),
 			payload: payload.WithLabelValues(name), drops: drops.WithLabelValues(name),
-			batch: batch.WithLabelValues(name), lateness: late.WithLabelValues(name),
+			batch: batch.WithLabelValues(name),
 			stuck: stuck.WithLabelValues(name),
-			ticks: ticks.WithLabelValues(name), ticksSkipped: skipped.WithLabelValues(name),
-			states: states.WithLabelValues(name), stateBytes: stateBytes.WithLabelValues(name),
-			statesLeftOut: leftOut.WithLabelValues(name),
-			diverged:      diverged.WithLabelValues(name),
-			handlers:      watchdog.NewHandlers(&m.calls, kinds[name]),
-			endings:       endings.MustCurryWith(prometheus.Labels{"kind": name}),
+			meter: meter.Metrics{
+				Ticks: ticks.WithLabelValues(name), Skipped: skipped.WithLabelValues(name), Lateness: late.WithLabelValues(name),
+				States: states.WithLabelValues(name), StateBytes: stateBytes.WithLabelValues(name), StatesLeftOut: leftOut.WithLabelValues(name),
+			},
+			diverged: diverged.WithLabelValues(name),
+			handlers: watchdog.NewHandlers(&m.calls, kinds[name]),
+			endings:  endings.MustCurryWith(prometheus.Labels{"kind": name}),
 		}
 		for i, t := range eventNames {
 			k.events[i] = events.WithLabelValues(name, t)

@@ -12,6 +12,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/engine/builds"
 	"github.com/limpet-games/limpet/rooms/internal/engine/hostcall"
 	"github.com/limpet-games/limpet/rooms/internal/engine/migration"
+	"github.com/limpet-games/limpet/rooms/internal/engine/move"
 	"github.com/limpet-games/limpet/rooms/internal/engine/storehealth"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -42,14 +43,14 @@ func (m *migrator) Rooms() []migration.Room {
 	live := m.table.all()
 	all := make([]migration.Room, len(live))
 	for i, r := range live {
-		all[i] = migratable{r}
+		all[i] = migratable{Instance{r}}
 	}
 	return all
 }
 
 func (m *migrator) FreeSlots(ctx context.Context, n *directory.Node) (int, error) {
-	raw, err := m.cfg.Mesh.Call(ctx, string(n.ID), n.Link, callSpace, nil)
-	var reply spaceReply
+	raw, err := m.cfg.Mesh.Call(ctx, string(n.ID), n.Link, move.CallSpace, nil)
+	var reply move.SpaceReply
 	if err == nil {
 		err = hostcall.Decode(raw, &reply)
 	}
@@ -89,7 +90,7 @@ func (m *migrator) move(ctx context.Context, id wire.RoomID, to target, patience
 	if err != nil {
 		return Moved{}, fmt.Errorf("connect to %s: %w", to.node, err)
 	}
-	d := &departure{to: to, link: l, patience: patience, done: make(chan error, 1)}
+	d := newDeparture(to, l, patience)
 	r.post(event{kind: evMove, eventData: &eventData{move: d}})
 	select {
 	case err = <-d.done:
@@ -108,27 +109,26 @@ func (m *migrator) move(ctx context.Context, id wire.RoomID, to target, patience
 }
 
 func (m *migrator) dial(ctx context.Context, node directory.NodeID, addr string) (*link.Link, error) {
-	ctx, cancel := context.WithTimeout(ctx, moveTimeout)
+	ctx, cancel := context.WithTimeout(ctx, move.SendTimeout)
 	defer cancel()
 	return m.cfg.Mesh.Link(ctx, string(node), addr)
 }
 
 // migratable implements migration.Room.
-type migratable struct{ r *room }
+type migratable struct{ Instance }
 
-func (m migratable) ID() wire.RoomID      { return m.r.id }
 func (m migratable) Want() directory.Want { return m.r.want() }
-
-func (m migratable) Ended() bool { return m.r.hasEnded() }
 
 func (m migratable) Members() int {
 	var s Status
-	Instance(m).Read(time.Now(), &s)
+	m.Read(time.Now(), &s)
 	return s.Members
 }
 
 func (m migratable) Pinned() bool {
-	return m.r.moving.Load() || m.r.kind.Placement == rooms.ByHash() || m.r.followsMessages()
+	// During a rollout, rebalancing could take a room away from the build that reads its messages.
+	followsMessages := m.r.status.usesMessages() && m.r.host.builds.Mixed(m.r.kind.Name)
+	return m.r.moving.Load() || m.r.kind.Placement == rooms.ByHash() || followsMessages
 }
 
 func (m migratable) ArrivedAt() time.Time {

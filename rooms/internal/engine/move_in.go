@@ -16,6 +16,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/engine/hostcall"
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
+	"github.com/limpet-games/limpet/rooms/internal/engine/move"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -30,7 +31,7 @@ const (
 // incomingMigration is a room that is migrating to this host. Its own goroutine decides the outcome. Until then it
 // is a pending activation, and requests for the room wait.
 type incomingMigration struct {
-	arriveCall
+	move.ArriveCall
 	kind    rooms.Kind
 	from    source
 	pending *pendingActivation
@@ -111,11 +112,8 @@ func (o decision) reply(ran bool, how string) error {
 	case o.epoch == 0 || ran:
 		return nil
 	}
-	return wire.Refuse(codeNotStarted, "instance was not started: "+how)
+	return wire.Refuse(move.CodeNotStarted, "instance was not started: "+how)
 }
-
-// codeNotStarted is the target's own rejection. Other codes, such as link errors, prove nothing about the instance.
-const codeNotStarted = wire.CodeRefused
 
 // end removes a migration whose outcome is decided.
 func (in *incomingMigrations) end(a *incomingMigration) {
@@ -129,10 +127,10 @@ func (in *incomingMigrations) end(a *incomingMigration) {
 
 // arrive accepts one part of a room.
 func (in *incomingMigrations) arrive(ctx context.Context, from source, body []byte) ([]byte, error) {
-	var c arriveCall
+	var c move.ArriveCall
 	err := hostcall.Decode(body, &c)
 	if err == nil {
-		if bad := c.check(); bad != nil {
+		if bad := c.Check(); bad != nil {
 			err = wire.Refuse(wire.CodeBadRequest, "invalid incoming migration: "+bad.Error())
 		}
 	}
@@ -147,7 +145,7 @@ func (in *incomingMigrations) arrive(ctx context.Context, from source, body []by
 }
 
 // expect finds the migration that a part belongs to. The first part creates it.
-func (in *incomingMigrations) expect(c arriveCall, from source) (*incomingMigration, error) {
+func (in *incomingMigrations) expect(c move.ArriveCall, from source) (*incomingMigration, error) {
 	n := snapshot.Nonce(c.Nonce)
 	in.table.mu.Lock()
 	defer in.table.mu.Unlock()
@@ -168,13 +166,13 @@ func (in *incomingMigrations) expect(c arriveCall, from source) (*incomingMigrat
 		return nil, &wire.Error{Code: wire.CodeBusy, RetryMS: 100, Text: "too many concurrent incoming migrations"}
 	}
 	a := &incomingMigration{
-		arriveCall: c, kind: k, from: from, holder: in.lease.Holder(),
+		ArriveCall: c, kind: k, from: from, holder: in.lease.Holder(),
 		// No request uses this mode, so all waiters retry.
 		pending: &pendingActivation{id: c.Room, kind: k, mode: wire.ModeAny, done: make(chan struct{})},
 		data:    make([]byte, 0, c.Size),
 		whole:   make(chan struct{}), decisions: make(chan decision), over: make(chan struct{}),
 	}
-	a.arriveCall.Data = nil
+	a.ArriveCall.Data = nil
 	in.all[n], in.bytes = a, in.bytes+c.Size
 	in.table.pending[c.Room] = a.pending
 	ctx := in.table.ctx
@@ -183,7 +181,7 @@ func (in *incomingMigrations) expect(c arriveCall, from source) (*incomingMigrat
 }
 
 // take adds a part. After the last one it prepares the instance.
-func (in *incomingMigrations) take(a *incomingMigration, c arriveCall) ([]byte, error) {
+func (in *incomingMigrations) take(a *incomingMigration, c move.ArriveCall) ([]byte, error) {
 	a.parts.Lock()
 	defer a.parts.Unlock()
 	if c.Off != len(a.data) || c.Size != a.Size || c.Room != a.Room {
@@ -195,9 +193,9 @@ func (in *incomingMigrations) take(a *incomingMigration, c arriveCall) ([]byte, 
 	}
 	from := startState{
 		body: a.data[:a.Body], migrationState: a.data[a.Body:], seq: a.Saves, version: a.State,
-		journal: snapshot.Journal{Base: a.Journal}, maxTransit: moveTimeout,
+		journal: snapshot.Journal{Base: a.Journal}, maxTransit: move.SendTimeout,
 	}
-	ready, err := in.starter.prepare(a.kind, a.claim(), from, time.Now())
+	ready, err := in.starter.prepare(a.kind, a.Current(), from, time.Now())
 	if err != nil {
 		in.log.Error().Err(err).Str("room", string(a.Room)).Msg(reason.LogMigrationNotLoaded)
 		return nil, wire.Refuse(wire.CodeRefused, "the room's state does not load: "+err.Error())
@@ -208,7 +206,7 @@ func (in *incomingMigrations) take(a *incomingMigration, c arriveCall) ([]byte, 
 	fault.Point("arrive.prepared")
 	a.ready, a.data = ready, nil
 	close(a.whole)
-	return hostcall.Encode(arriveReply{Holder: a.holder}), nil
+	return hostcall.Encode(move.ArriveReply{Holder: a.holder}), nil
 }
 
 // run waits for the source's decision. If none arrives, the store decides.
@@ -307,7 +305,7 @@ func (in *incomingMigrations) owns(ctx context.Context, a *incomingMigration) (e
 // start runs the prepared instance under its claim.
 func (in *incomingMigrations) start(a *incomingMigration, epoch wire.Epoch, how string) string {
 	fault.Point("arrive.before-begin")
-	c := a.claim()
+	c := a.Current()
 	c.Epoch, c.Nonce = epoch, snapshot.Nonce(a.Nonce)
 	r, err := in.starter.start(a.kind, grant{ClaimResult: snapshot.ClaimResult{Claim: c}, Lease: a.holder}, a.ready,
 		startState{seq: a.Saves, journal: snapshot.Journal{Base: a.Journal}}, time.Now())

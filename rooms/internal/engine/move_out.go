@@ -15,25 +15,17 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/engine/builds"
 	"github.com/limpet-games/limpet/rooms/internal/engine/claim"
 	"github.com/limpet-games/limpet/rooms/internal/engine/claimer"
-	"github.com/limpet-games/limpet/rooms/internal/engine/hostcall"
 	"github.com/limpet-games/limpet/rooms/internal/engine/migration"
+	"github.com/limpet-games/limpet/rooms/internal/engine/move"
 	"github.com/limpet-games/limpet/rooms/internal/engine/storehealth"
-	"github.com/limpet-games/limpet/rooms/internal/save/batch"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
-)
-
-const (
-	moveTimeout    = 3 * time.Second        // for sending and preparing a room; then it continues here
-	beginTimeout   = 2 * time.Second        // for the target to confirm the start
-	handOffTimeout = 500 * time.Millisecond // for an unanswered hand-off; then the room continues here
-	forgetTimeout  = 500 * time.Millisecond // for callForget
 )
 
 // departure is one attempt to migrate a room to another host. The room's loop executes it.
 type departure struct {
 	to       target
-	link     moveLink
+	source   move.Source
 	patience time.Duration // how long the room's code may postpone it
 
 	done  chan error // capacity 1
@@ -41,6 +33,10 @@ type departure struct {
 	began time.Time     // when the room paused
 	step  time.Time     // when the current step started
 	pause time.Duration // how long the room was paused
+}
+
+func newDeparture(to target, l move.Link, patience time.Duration) *departure {
+	return &departure{to: to, source: move.Source{Link: l, Nonce: claimer.NewNonce()}, patience: patience, done: make(chan error, 1)}
 }
 
 // The steps of a migration, during which the room is paused.
@@ -52,15 +48,10 @@ const (
 )
 
 // endStep records the duration of a completed step.
-func (d *departure) endStep(r *room, step string) {
+func (d *departure) endStep(m *metrics, step string) {
 	now := time.Now()
-	r.host.metrics.moveSteps[step].Observe(now.Sub(d.step).Seconds())
+	m.moveSteps[step].Observe(now.Sub(d.step).Seconds())
 	d.step = now
-}
-
-// moveLink is the part of *link.Link that a departure uses.
-type moveLink interface {
-	Call(ctx context.Context, kind uint8, body []byte) ([]byte, error)
 }
 
 // Moved is the result of a migration.
@@ -99,14 +90,17 @@ func (r *room) moveOut(now time.Time, d *departure) error {
 	if err != nil {
 		return r.continueHere(now, d, err)
 	}
-	d.endStep(r, stepPack)
+	d.endStep(r.host.metrics, stepPack)
 	fault.Point("move.packed")
-	holder, err := r.sendTo(d, out)
+	holder, err := d.source.Send(r.ctx, move.ArriveCall{
+		Room: r.id, Claim: [2]uint64{uint64(r.claim.Incarnation), uint64(r.claim.Epoch)},
+		Saves: r.save.Seq(), Body: out.body, Journal: out.save.Journal, State: out.cut.StateVersion(), Terms: d.to.terms,
+	}, out.data)
 	if err := errors.Join(err, out.sealing.Wait()); err != nil {
-		r.cancelAtTarget(d, out)
+		d.source.Cancel(r.ctx)
 		return r.continueHere(now, d, fmt.Errorf("send room: %w", err))
 	}
-	d.endStep(r, stepSend)
+	d.endStep(r.host.metrics, stepSend)
 	fault.Point("move.sent")
 	return r.handOffTo(now, d, out, holder)
 }
@@ -134,17 +128,16 @@ func (r *room) checkMove(now time.Time, left time.Duration) error {
 
 // encodedRoom is a room as it is sent to another host.
 type encodedRoom struct {
-	nonce snapshot.Nonce
-	data  []byte // the checkpoint's body, then the migration state
-	body  int
-	cut   actor.CheckpointMark // what the body covers
-	save  snapshot.SaveRequest // for the store; Seq is 0 for a kind without durability
+	data []byte // the checkpoint's body, then the migration state
+	body int
+	cut  actor.CheckpointMark // what the body covers
+	save snapshot.SaveRequest // for the store; Seq is 0 for a kind without durability
 
 	sealing errgroup.Group // adds the data to save, while the room is sent
 }
 
 func (r *room) pack(now time.Time) (*encodedRoom, error) {
-	out := &encodedRoom{nonce: claimer.NewNonce()}
+	out := new(encodedRoom)
 	body, cut, err := r.actor.Encode()
 	if err != nil {
 		return nil, err
@@ -154,8 +147,8 @@ func (r *room) pack(now time.Time) (*encodedRoom, error) {
 		return nil, err
 	}
 	out.data, out.body, out.cut = append(body, migrationState...), len(body), cut
-	if len(out.data) > maxRoomBytes {
-		return nil, fmt.Errorf("room is too large to migrate: %d bytes, maximum %d", len(out.data), maxRoomBytes)
+	if len(out.data) > move.MaxRoomBytes {
+		return nil, fmt.Errorf("room is too large to migrate: %d bytes, maximum %d", len(out.data), move.MaxRoomBytes)
 	}
 	if r.durable() {
 		req, seal := r.save.Pack(now, body, cut)
@@ -172,14 +165,14 @@ func (r *room) pack(now time.Time) (*encodedRoom, error) {
 // handOffTo passes the claim to the lease of a target that has prepared the room. An error ends the instance.
 func (r *room) handOffTo(now time.Time, d *departure, out *encodedRoom, holder snapshot.Holder) error {
 	if r.claimed.On(r.id, claim.Migrate) != claim.HandOff {
-		r.cancelAtTarget(d, out)
-		return d.abort(r, errAbandoned)
+		d.source.Cancel(r.ctx)
+		return d.abort(r.id, errAbandoned)
 	}
-	req := snapshot.HandOffRequest{Claim: r.claim, Holder: holder, Nonce: out.nonce, Seq: out.save.Seq,
+	req := snapshot.HandOffRequest{Claim: r.claim, Holder: holder, Nonce: d.source.Nonce, Seq: out.save.Seq,
 		Data: out.save.Data, Journal: out.save.Journal, Extra: out.save.Extra}
-	next, err := r.handOff(d, out, req)
+	next, err := d.source.HandOff(r.ctx, r.host.claims, req)
 	if err != nil {
-		r.cancelAtTarget(d, out)
+		d.source.Cancel(r.ctx)
 		if r.ctx.Err() != nil {
 			return r.continueHere(now, d, err)
 		}
@@ -192,77 +185,19 @@ func (r *room) handOffTo(now time.Time, d *departure, out *encodedRoom, holder s
 	}
 	switch r.claimed.On(r.id, response) {
 	case claim.PassOn:
-		d.endStep(r, stepHandOff)
+		d.endStep(r.host.metrics, stepHandOff)
 		return r.completeMove(d, out, next)
 	case claim.Resume:
 		r.resumeClaim()
 		return r.continueHere(now, d, err)
 	}
-	return d.abort(r, errFenced)
+	return d.abort(r.id, errFenced)
 }
 
 // abort ends a departure whose instance ends for another reason, and returns that reason.
-func (d *departure) abort(r *room, why error) error {
-	d.done <- fmt.Errorf("room %s is no longer here: %w", r.id, why)
+func (d *departure) abort(id wire.RoomID, why error) error {
+	d.done <- fmt.Errorf("room %s is no longer here: %w", id, why)
 	return why
-}
-
-// sendTo sends the room, and returns when the target has prepared an instance.
-func (r *room) sendTo(d *departure, out *encodedRoom) (snapshot.Holder, error) {
-	ctx, cancel := context.WithTimeout(r.ctx, moveTimeout)
-	defer cancel()
-	c := arriveCall{
-		Nonce: uint64(out.nonce), Room: r.id, Claim: [2]uint64{uint64(r.claim.Incarnation), uint64(r.claim.Epoch)},
-		Saves: r.save.Seq(), Size: len(out.data), Body: out.body, Journal: out.save.Journal,
-		State: out.cut.StateVersion(), Terms: d.to.terms,
-	}
-	for {
-		c.Data = out.data[c.Off:min(c.Off+arrivePart, len(out.data))]
-		raw, err := d.link.Call(ctx, callArrive, hostcall.Encode(c))
-		if err != nil {
-			return "", err
-		}
-		if c.Off += len(c.Data); c.Off < len(out.data) {
-			continue
-		}
-		var reply arriveReply
-		if err := hostcall.Decode(raw, &reply); err != nil {
-			return "", err
-		}
-		return reply.Holder, reply.Holder.Check()
-	}
-}
-
-// handOff retries until the store responds, because the outcome cannot be guessed. If that takes too long and the
-// target discards its instance, the room continues here, and the hand-off is undone once the store responds.
-func (r *room) handOff(d *departure, out *encodedRoom, req snapshot.HandOffRequest) (snapshot.Claim, error) {
-	began := time.Now()
-	for range batch.Backoff.Attempts(r.ctx) {
-		ctx, cancel := context.WithTimeout(r.ctx, handOffTimeout)
-		res, err := r.host.claims.HandOff(ctx, req)
-		cancel()
-		if err == nil && !errors.Is(res.Err, snapshot.ErrUnknown) {
-			return res.Claim, res.Err
-		}
-		if r.ctx.Err() != nil {
-			break
-		}
-		if time.Since(began) >= handOffTimeout && r.cancelAtTarget(d, out) {
-			return snapshot.Claim{}, errHandOffUnanswered
-		}
-	}
-	return snapshot.Claim{}, context.Cause(r.ctx)
-}
-
-// errHandOffUnanswered means that the store may have handed the claim to a host that will not use it.
-var errHandOffUnanswered = errors.New("store is unreachable")
-
-// cancelAtTarget asks the target to discard its instance, and reports whether it did.
-func (r *room) cancelAtTarget(d *departure, out *encodedRoom) bool {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.ctx), forgetTimeout)
-	defer cancel()
-	_, err := d.link.Call(ctx, callForget, hostcall.Encode(forgetCall{uint64(out.nonce)}))
-	return err == nil
 }
 
 // continueHere resumes the room after a failed migration, unless the instance must end. It then returns why.
@@ -270,7 +205,7 @@ func (r *room) continueHere(now time.Time, d *departure, cause error) error {
 	r.save.Stays(now)
 	switch {
 	case r.ctx.Err() != nil:
-		return d.abort(r, context.Cause(r.ctx))
+		return d.abort(r.id, context.Cause(r.ctx))
 	case errors.Is(cause, snapshot.ErrTooBig):
 		r.save.Reject(now, cause)
 	case errors.Is(cause, snapshot.ErrMissing):
@@ -294,12 +229,10 @@ func (r *room) completeMove(d *departure, out *encodedRoom, next snapshot.Claim)
 	if r.host.lease.Valid() {
 		r.flush()
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.ctx), beginTimeout)
-	defer cancel()
-	_, err := d.link.Call(ctx, callBegin, hostcall.Encode(beginCall{uint64(out.nonce), next.Epoch}))
-	d.endStep(r, stepBegin)
+	err := d.source.Begin(r.ctx, next.Epoch)
+	d.endStep(r.host.metrics, stepBegin)
 	fault.Point("move.begun")
-	if notStarted(err) {
+	if move.NotStarted(err) {
 		return r.restartHere(d, next, err)
 	}
 	if err != nil {

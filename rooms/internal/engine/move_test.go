@@ -15,6 +15,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/sys/recent"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/engine/hostcall"
+	"github.com/limpet-games/limpet/rooms/internal/engine/move"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -243,7 +244,7 @@ func TestSourceDiesInAMove(t *testing.T) {
 					})
 					// From this step on the source's calls reach nobody: not even the one
 					// that would have the target forget its copy.
-					w.depart(t, func(l *link.Link) moveLink {
+					w.depart(t, func(l *link.Link) move.Link {
 						return detour{func(ctx context.Context, kind uint8, body []byte) ([]byte, error) {
 							if w.a.store.failed() {
 								return nil, errDown
@@ -368,13 +369,13 @@ func (d detour) Call(ctx context.Context, kind uint8, body []byte) ([]byte, erro
 }
 
 // depart has the room move by way of a link of its own.
-func (w *moving) depart(t *testing.T, by func(*link.Link) moveLink) *departure {
+func (w *moving) depart(t *testing.T, by func(*link.Link) move.Link) *departure {
 	t.Helper()
 	l, err := w.a.migrator.dial(t.Context(), hostB, w.b.addr)
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := &departure{to: target{node: hostB, addr: w.b.addr}, link: by(l), done: make(chan error, 1)}
+	d := newDeparture(target{node: hostB, addr: w.b.addr}, by(l), 0)
 	w.a.table.find(w.p.room).post(event{kind: evMove, eventData: &eventData{move: d}})
 	return d
 }
@@ -384,9 +385,9 @@ func (w *moving) depart(t *testing.T, by func(*link.Link) moveLink) *departure {
 func (w *moving) moveBy(t *testing.T, begin func(ctx context.Context, body []byte) ([]byte, error)) error {
 	t.Helper()
 	r := w.a.table.find(w.p.room)
-	d := w.depart(t, func(l *link.Link) moveLink {
+	d := w.depart(t, func(l *link.Link) move.Link {
 		return detour{func(ctx context.Context, kind uint8, body []byte) ([]byte, error) {
-			if kind != callBegin {
+			if kind != move.CallBegin {
 				return l.Call(ctx, kind, body)
 			}
 			l.Close(errDown)
@@ -415,7 +416,7 @@ func TestBeginComesLate(t *testing.T) {
 					if err != nil {
 						return nil, err
 					}
-					return l.Call(ctx, callBegin, body)
+					return l.Call(ctx, move.CallBegin, body)
 				})
 				if err != nil {
 					t.Errorf("the room's move: %v", err)
@@ -457,7 +458,7 @@ func TestDecidedMovesAreRemembered(t *testing.T) {
 	as := &incomingMigrations{all: map[snapshot.Nonce]*incomingMigration{}, decided: recent.NewMap[snapshot.Nonce, bool](maxDecided)}
 	begin, forget := decision{epoch: 1}, decision{}
 	for n := snapshot.Nonce(1); n <= maxDecided+2; n++ {
-		as.end(&incomingMigration{arriveCall: arriveCall{Nonce: uint64(n)}, ran: n%2 == 0})
+		as.end(&incomingMigration{ArriveCall: move.ArriveCall{Nonce: uint64(n)}, ran: n%2 == 0})
 	}
 	for n, want := range map[snapshot.Nonce][2]bool{ // whether begin and forget are answered well
 		1: {false, true}, 2: {false, true}, // forgotten
@@ -465,7 +466,7 @@ func TestDecidedMovesAreRemembered(t *testing.T) {
 		4: {true, false}, maxDecided + 2: {true, false},
 	} {
 		b, f := as.deliver(t.Context(), n, begin), as.deliver(t.Context(), n, forget)
-		if (b == nil) != want[0] || (f == nil) != want[1] || notStarted(b) != (n == 3) {
+		if (b == nil) != want[0] || (f == nil) != want[1] || move.NotStarted(b) != (n == 3) {
 			t.Errorf("move %d: begin %v, forget %v", n, b, f)
 		}
 	}
@@ -481,7 +482,7 @@ func TestSourceBreaksOffBehindTheLastPart(t *testing.T) {
 		close(broken)
 		for range 32 { // which of two that are ready is looked at first is chance
 			a := &incomingMigration{
-				arriveCall: arriveCall{Nonce: 1, Room: c.Room, Claim: [2]uint64{uint64(c.Incarnation), uint64(c.Epoch)}},
+				ArriveCall: move.ArriveCall{Nonce: 1, Room: c.Room, Claim: [2]uint64{uint64(c.Incarnation), uint64(c.Epoch)}},
 				from:       broken, whole: make(chan struct{}), decisions: make(chan decision),
 			}
 			if got, _ := w.b.incoming.decide(t.Context(), a); got != "broken_off" {
@@ -520,18 +521,18 @@ func TestTargetCannotBegin(t *testing.T) {
 func TestMoveBoundsWhatComes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := startLinked(t, newMemStore(), hostB, tallyKind())
-		good := arriveCall{Nonce: 1, Room: "tally/x", Claim: [2]uint64{1, 1}, Size: 10, Body: 5, Data: make([]byte, 10)}
-		for name, spoil := range map[string]func(c *arriveCall){
-			"room":       func(c *arriveCall) { c.Room = "x" },
-			"kind":       func(c *arriveCall) { c.Room = "other/x" },
-			"nonce":      func(c *arriveCall) { c.Nonce = 0 },
-			"size":       func(c *arriveCall) { c.Size = maxRoomBytes + 1 },
-			"body":       func(c *arriveCall) { c.Body = 11 },
-			"offset":     func(c *arriveCall) { c.Off = 1 << 62 },
-			"negative":   func(c *arriveCall) { c.Off = -1 },
-			"not first":  func(c *arriveCall) { c.Size, c.Off = 20, 10 },
-			"no content": func(c *arriveCall) { c.Data = nil },
-			"nonsense":   func(c *arriveCall) {}, // does not load
+		good := move.ArriveCall{Nonce: 1, Room: "tally/x", Claim: [2]uint64{1, 1}, Size: 10, Body: 5, Data: make([]byte, 10)}
+		for name, spoil := range map[string]func(c *move.ArriveCall){
+			"room":       func(c *move.ArriveCall) { c.Room = "x" },
+			"kind":       func(c *move.ArriveCall) { c.Room = "other/x" },
+			"nonce":      func(c *move.ArriveCall) { c.Nonce = 0 },
+			"size":       func(c *move.ArriveCall) { c.Size = move.MaxRoomBytes + 1 },
+			"body":       func(c *move.ArriveCall) { c.Body = 11 },
+			"offset":     func(c *move.ArriveCall) { c.Off = 1 << 62 },
+			"negative":   func(c *move.ArriveCall) { c.Off = -1 },
+			"not first":  func(c *move.ArriveCall) { c.Size, c.Off = 20, 10 },
+			"no content": func(c *move.ArriveCall) { c.Data = nil },
+			"nonsense":   func(c *move.ArriveCall) {}, // does not load
 		} {
 			c := good
 			spoil(&c)

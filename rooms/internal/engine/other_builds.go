@@ -50,15 +50,6 @@ func acceptTerms(p prepared, t *builds.Terms) error {
 	return nil
 }
 
-// followsMessages reports whether the room exchanges messages during a rollout. Rebalancing could take it away from the build
-// that reads them.
-func (r *room) followsMessages() bool {
-	r.status.mu.Lock()
-	uses := r.status.messages != nil
-	r.status.mu.Unlock()
-	return uses && r.host.builds.Mixed(r.kind.Name)
-}
-
 // checkSettings returns an error if this build must not create a room. While another build runs, the error makes the directory
 // try the next host.
 func (h *Host) checkSettings(id wire.RoomID, made *directory.Made) error {

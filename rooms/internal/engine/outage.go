@@ -30,24 +30,3 @@ func newRollCaller(cfg *Config) *rollcall.Caller {
 		}
 	})
 }
-
-// callRoll starts the roll call that the room may have asked for.
-func (r *room) callRoll() {
-	if q, ask := r.actor.TakeRollCall(); ask {
-		r.host.gateways.rollCalls.Ask(q, func(members []rollcall.Member) {
-			r.post(event{kind: evRollCall, eventData: &eventData{reports: &members}})
-		})
-	}
-}
-
-// noteStandstill begins a step. It tells the room if the process has stood still since the previous one.
-func (r *room) noteStandstill(now time.Time) {
-	last := r.host.Supervisor.lag.standstills.Latest(now)
-	if last == r.calls.lag.standstill {
-		return
-	}
-	r.calls.lag.standstill = last
-	if last.To.After(r.began) {
-		r.actor.Stalled(now, last.From)
-	}
-}

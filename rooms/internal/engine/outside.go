@@ -4,11 +4,13 @@ import (
 	"context"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/cluster/rollcall"
 	"github.com/limpet-games/limpet/internal/base/sys/stack"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/actor/admit"
 	"github.com/limpet-games/limpet/rooms/internal/actor/task"
 	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
+	"github.com/limpet-games/limpet/rooms/internal/engine/exchange"
 	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 )
@@ -17,9 +19,17 @@ import (
 func (r *room) dispatch(now time.Time) {
 	redirects := r.actor.HasRedirects()
 	r.actor.Dispatch(now, (*outside)(r))
-	r.callRoll()
+	if q, ask := r.actor.TakeRollCall(); ask {
+		r.host.gateways.rollCalls.Ask(q, func(members []rollcall.Member) {
+			r.post(event{kind: evRollCall, eventData: &eventData{reports: &members}})
+		})
+	}
 	if r.actor.UsesMessages() {
-		r.noteMessages()
+		if r.messages == nil {
+			r.messages = new(exchange.State)
+		}
+		r.idle.Exchanged(r.actor)
+		r.reserved.ReleaseTransferred(r.actor)
 	}
 	if r.messages != nil || redirects { // the last lane or redirect may have been released
 		r.remind(now)

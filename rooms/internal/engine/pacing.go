@@ -24,7 +24,7 @@ func (r *room) pace(began time.Time) {
 		return
 	}
 	s := pacing.Step{
-		Began: began, Answered: r.in.answered, Ticks: r.actor.TicksRun(), Inputs: r.stats.inputs,
+		Began: began, Answered: r.in.answered, Ticks: r.actor.TicksRun(), Inputs: r.stats.Inputs,
 		Clients: r.actor.Len() + r.actor.Spectators(), Journaled: r.save.HasJournal(),
 	}
 	s.MailboxInputs, s.MailboxBytes = r.box.Limits()

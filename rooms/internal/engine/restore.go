@@ -18,6 +18,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
 	"github.com/limpet-games/limpet/rooms/internal/engine/mailbox"
+	"github.com/limpet-games/limpet/rooms/internal/engine/meter"
 	"github.com/limpet-games/limpet/rooms/internal/engine/tasks"
 	"github.com/limpet-games/limpet/rooms/internal/save"
 	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
@@ -182,7 +183,7 @@ func (h *Host) begin(k rooms.Kind, g grant, p prepared, from startState, now tim
 		box:     mailbox.New[event, inputSender](&h.table.queue, k.Mailbox, h.cfg.MailboxBytes, k.MaxMembers),
 		done:    make(chan struct{}),
 		ports:   map[*port]struct{}{},
-		began:   now, actor: a, calls: p.calls, measures: a.Measures(),
+		began:   now, actor: a, calls: p.calls, stats: meter.New(a.Measures()),
 	}
 	if a.WaitingTasks() > 0 || len(k.Tasks) > 0 {
 		r.tasks = new(tasks.Set)
@@ -191,7 +192,7 @@ func (h *Host) begin(k rooms.Kind, g grant, p prepared, from startState, now tim
 	if hadReminder && (!g.Created || from.body != nil) { // a previous instance may have left it
 		r.reminded.MayBeStale()
 	}
-	r.suspended = h.Health.Suspended()
+	r.calls.lag.Slept(h.Health.Suspended()) // that was before its time
 	if from.body != nil || len(from.journal.Entries) > 0 {
 		r.origin, r.restoredAge = OriginRestored, from.age
 	}

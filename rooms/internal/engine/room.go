@@ -11,10 +11,14 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/engine/claim"
+	"github.com/limpet-games/limpet/rooms/internal/engine/exchange"
 	"github.com/limpet-games/limpet/rooms/internal/engine/idle"
 	"github.com/limpet-games/limpet/rooms/internal/engine/mailbox"
+	"github.com/limpet-games/limpet/rooms/internal/engine/meter"
 	"github.com/limpet-games/limpet/rooms/internal/engine/pacing"
+	"github.com/limpet-games/limpet/rooms/internal/engine/receipts"
 	"github.com/limpet-games/limpet/rooms/internal/engine/reminder"
+	"github.com/limpet-games/limpet/rooms/internal/engine/roster"
 	"github.com/limpet-games/limpet/rooms/internal/engine/seats"
 	"github.com/limpet-games/limpet/rooms/internal/engine/tasks"
 	"github.com/limpet-games/limpet/rooms/internal/save"
@@ -41,34 +45,33 @@ type room struct {
 	done        chan struct{} // closed when the instance has left the room table
 	restoredAge time.Duration // see Started.Age
 	origin      Origin
-	measures    bool // its code reports custom numbers
 
 	// Owned by the room's loop. The comments name the file that handles each field.
-	actor     *actor.Room // the room's logic and state
-	ports     map[*port]struct{}
-	in        intake          // loop.go
-	out       outputBox       // outbox.go
-	save      save.Saver      // saving.go
-	close     *closeRequest   // closing.go; nil until the room closes
-	reserved  seats.Reserved  // seats.go
-	tasks     *tasks.Set      // reminders_room.go; nil if there can be none
-	reminded  reminder.Keeper // reminders_room.go
-	messages  *messageState   // messages.go; nil until needed
-	stats     roomStats       // stats.go
-	archiving *archiveWrite   // receipts.go; nil unless one is in flight
-	pacing    *pacing.Pacer   // pacing.go; nil unless it ticks often
-	commands  []*roomCommand
-	timer     mailbox.Timer       // sleep.go
-	idle      idle.Watch          // empty.go, unused.go
-	suspended time.Duration       // machine suspend time that the actor has been told about
-	movedTo   *directory.Location // nil unless it has migrated away
-	rev       uint64              // revision of the listing for matchmaking
+	actor    *actor.Room // the room's logic and state
+	ports    map[*port]struct{}
+	in       intake            // loop.go
+	out      outputBox         // outbox.go
+	save     save.Saver        // saving.go
+	close    *closeRequest     // closing.go; nil until the room closes
+	reserved seats.Reserved    // seats.go
+	tasks    *tasks.Set        // reminders_room.go; nil if there can be none
+	reminded reminder.Keeper   // reminders_room.go
+	messages *exchange.State   // messages.go; nil until needed
+	stats    meter.Meter       // stats.go
+	archiver receipts.Archiver // receipts.go
+	pacing   *pacing.Pacer     // pacing.go; nil unless it ticks often
+	commands []*roomCommand
+	timer    mailbox.Timer       // sleep.go
+	idle     idle.Watch          // empty.go, unused.go
+	movedTo  *directory.Location // nil unless it has migrated away
+	rev      uint64              // revision of the listing for matchmaking
 
 	// Read by other goroutines.
 	claimed claim.Tracker // claim_state.go
 	moving  atomic.Bool   // a migration has been requested
 	checked atomic.Bool   // a check whether it was superseded is in flight
 	status  status
+	members roster.Roster
 	calls   *callWatch
 }
 

@@ -98,7 +98,7 @@ func (r *room) heed(v save.Verdict) error {
 // readJournal handles the store's responses to the journal's writes. An error ends the instance.
 func (r *room) readJournal(now time.Time) error {
 	verdict, owedSince := r.save.ReadJournal(now, &r.out)
-	r.host.Supervisor.lag.journalLate(r, owedSince, now)
+	r.host.Supervisor.lag.JournalLate(r.id, &r.status, owedSince, now)
 	return r.heed(verdict)
 }
 

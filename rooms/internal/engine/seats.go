@@ -70,7 +70,7 @@ func (r *room) reserve(now time.Time, b *reserveRequest) {
 	}
 	r.rev++
 	r.status.mu.Lock()
-	l = r.withoutUnstoredLocked(l)
+	l = r.status.durable.hide(l, r.actor.Connected(), r.actor.Depends(), r.save.Released())
 	r.status.mu.Unlock()
 	o := r.openRoom(now, l, r.reserved.Taken()+l.Expected, r.rev)
 	b.answer <- reserveAnswer{o, err}

@@ -11,8 +11,6 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/internal/base/reason"
-	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -42,10 +40,10 @@ func (m matchmaking) SeatsOf(ctx context.Context, kind, user string, member wire
 		candidates = m.table.all()
 	}
 	for _, r := range candidates {
-		if r.kind.Name != kind || r.hasEnded() || (user == "" && !r.hasMember(member)) {
+		if r.kind.Name != kind || r.hasEnded() || (user == "" && !r.members.Has(member)) {
 			continue
 		}
-		for _, p := range (Instance{r}).Members() {
+		for _, p := range r.members.Members() {
 			if p.Member == member || (user != "" && p.User() == user) {
 				seats = append(seats, directory.Seat{Room: r.id, Labels: r.want().Labels, Member: p.Member, Held: p.IsAway()})
 			}
@@ -79,27 +77,13 @@ func (x *nameIndex) of(name string) []*room {
 	return slices.Clone(x.rooms[maphash.String(nameSeed, name)])
 }
 
-// hasMember searches the result of members without allocating it.
-func (r *room) hasMember(id wire.MemberID) bool {
-	r.status.mu.Lock()
-	defer r.status.mu.Unlock()
-	switch l := r.status.members; {
-	case l == nil:
-		return false
-	case l.sleeper != nil:
-		return l.sleeper.Member(rooms.MemberID(id)) != nil
-	default:
-		return slices.ContainsFunc(l.places, func(m actor.MemberStatus) bool { return m.Member == id })
-	}
-}
-
 // AwayUsers yields the users of the disconnected members in the live rooms of a kind and pool.
 func (m matchmaking) AwayUsers(kind, pool string, yield func(user string) bool) {
 	for _, r := range m.table.holding.all() {
 		if r.kind.Name != kind || r.want().Labels[wire.PoolLabel] != pool {
 			continue
 		}
-		for _, p := range (Instance{r}).Members() {
+		for _, p := range r.members.Members() {
 			if p.IsAway() && p.User() != "" && !yield(p.User()) {
 				return
 			}

@@ -101,7 +101,7 @@ func TestStateLeavesAheadOfItsMessages(t *testing.T) {
 					all := watch(t, link.list(), 100)
 					return all["count"] == 60.0 && strings.HasPrefix(fmt.Sprint(all["last"]), "move 60")
 				})
-				if m := h.metrics.kinds["tally"]; testutil.ToFloat64(m.states) == 0 || testutil.ToFloat64(m.stateBytes) == 0 || testutil.ToFloat64(m.statesLeftOut) != 0 {
+				if m := h.metrics.kinds["tally"].meter; testutil.ToFloat64(m.States) == 0 || testutil.ToFloat64(m.StateBytes) == 0 || testutil.ToFloat64(m.StatesLeftOut) != 0 {
 					t.Error("the metrics don't say what was shown")
 				}
 				states := func() (n int) {

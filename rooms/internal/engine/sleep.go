@@ -15,7 +15,9 @@ func (r *room) needsStep() bool {
 		r.sleep()
 		return false
 	case mailbox.StepForTimer:
-		r.observeLateness(now, late)
+		r.stats.Late(&r.metrics.meter, now, late)
+		r.calls.cost.late = late
+		r.host.Supervisor.lag.TimerLate(r.id, &r.status, &r.calls.lag, now, late)
 	}
 	return true
 }
@@ -25,14 +27,14 @@ func (r *room) sleep() {
 	r.in.batch, r.in.handled, r.in.internal, r.calls.labels = eventBatch{}, 0, nil, nil
 	r.out.Shrink()
 	r.box.Shrink()
-	r.dropMemberList()
+	r.members.Sleep(r.actor)
 }
 
 // awake precedes a step. It undoes sleep, and makes CPU profiles attribute the goroutine, and those that it starts, to the room.
 func (r *room) awake() {
 	if r.calls.labels == nil {
 		r.calls.labels = pprof.WithLabels(r.ctx, pprof.Labels("kind", r.kind.Name, "room", string(r.id)))
-		r.renewMemberList()
+		r.members.Wake()
 	}
 	pprof.SetGoroutineLabels(r.calls.labels)
 }

@@ -62,8 +62,8 @@ func TestQuietRoomHoldsNoBuffers(t *testing.T) {
 		if r == nil || r.claim.Epoch != first.at.Epoch {
 			t.Fatal("the copy has not lasted")
 		}
-		if cap(r.in.batch.Entries)+cap(r.box.Take(eventBatch{}).Entries)+cap(r.out.Items())+cap(r.status.members.places) > 0 {
-			t.Error("it keeps buffers, or a list of its members")
+		if cap(r.in.batch.Entries)+cap(r.box.Take(eventBatch{}).Entries)+cap(r.out.Items()) > 0 {
+			t.Error("it keeps buffers")
 		}
 		joined(t, h, "ticking/one")
 		for range 30 {
@@ -149,7 +149,7 @@ func TestSleepingRoomKeepsItsTimers(t *testing.T) {
 		h := start(t, newMemStore(), "a#1", methods.Routed(rooms.Kind{Name: "napper", Durability: rooms.None(),
 			New: func() rooms.Handler { return &napper{} }}))
 		var samples atomic.Int64
-		h.metrics.kinds["napper"].lateness = prometheus.ObserverFunc(func(float64) { samples.Add(1) })
+		h.metrics.kinds["napper"].meter.Lateness = prometheus.ObserverFunc(func(float64) { samples.Add(1) })
 		l, p, _ := joined(t, h, "napper/one")
 		for i, d := range []time.Duration{time.Minute, mailbox.ShortPause + time.Millisecond, mailbox.ShortPause, mailbox.SleepAfter / 2} {
 			l.forget()

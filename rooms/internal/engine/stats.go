@@ -9,45 +9,39 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/base/sys/timer"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
-	"github.com/limpet-games/limpet/rooms/internal/actor/share"
+	"github.com/limpet-games/limpet/rooms/internal/engine/exchange"
+	"github.com/limpet-games/limpet/rooms/internal/engine/meter"
+	"github.com/limpet-games/limpet/rooms/internal/engine/roster"
 )
 
 // status is what a room's loop publishes for other goroutines.
 type status struct {
 	mu        sync.Mutex
-	members   *memberList // nil until the first member; the loop alone replaces it
 	listing   actor.Listing
 	durable   *durableListing // nil unless the room is journaled
-	reserved  int
 	rev       uint64
 	connected int32
 	watching  int32 // spectators
 	saves     uint64
 	changed   time.Time // time of the oldest unsaved change
 	lasting   bool
-	refused   bool           // its checkpoint was rejected
-	tasks     int32          // awaiting a result
-	bytes     int            // of its last checkpoint, uncompressed
-	messages  *MessageStatus // nil unless it uses any
+	refused   bool  // its checkpoint was rejected
+	tasks     int32 // awaiting a result
+	reserved  int32
+	bytes     int32            // of its last checkpoint, uncompressed
+	messages  *exchange.Status // nil unless it uses any
 
-	inputs, ticks, skipped uint64 // of this instance
-	late                   windowMax
-	numbers                []actor.Number
+	meter meter.Reading
 }
 
 // publish updates what other goroutines see of the room.
 func (r *room) publish() {
-	if n := r.actor.TicksRun(); n > r.stats.ticks {
-		r.metrics.ticks.Add(float64(n - r.stats.ticks))
-		r.stats.ticks = n
-	}
-	if n := r.actor.TicksSkipped(); n > r.stats.skipped {
-		r.metrics.ticksSkipped.Add(float64(n - r.stats.skipped))
-		r.stats.skipped = n
-	}
-	r.countShown()
+	r.stats.Count(&r.metrics.meter, r.actor.TicksRun(), r.actor.TicksSkipped(), r.actor.SyncStats())
 	r.host.cfg.hooks.AfterStep(Loop{Instance{r}})
-	r.publishMembers()
+	if r.members.IsBehind(r.actor.MemberChanges()) {
+		h := r.host
+		r.members.Publish(r.actor, roster.Recorder{History: h.cfg.History, Log: &h.log, Room: r.id, Epoch: r.claim.Epoch, Grace: r.kind.Grace})
+	}
 	listing, connected := r.actor.Listing(), int32(r.actor.Connected())
 	s := &r.status
 	s.mu.Lock()
@@ -56,40 +50,34 @@ func (r *room) publish() {
 	if holds := int(connected) < listing.Members; holds != (int(s.connected) < s.listing.Members) {
 		r.host.table.holding.set(r, holds)
 	}
-	listing = r.withoutUnstoredLocked(listing)
+	listing = s.durable.hide(listing, int(connected), r.actor.Depends(), r.save.Released())
 	r.rev++
-	s.reserved, s.rev = r.reserved.Taken()+listing.Expected, r.rev
+	s.reserved, s.rev = int32(r.reserved.Taken()+listing.Expected), r.rev
 	s.listing, s.connected, s.saves, s.changed = listing, connected, r.save.Seq(), r.save.UnsavedSince()
 	s.watching, s.lasting = int32(r.actor.Spectators()), r.actor.Lasting()
-	s.refused, s.bytes = r.save.IsRejected(), r.save.Bytes()
-	tasks := r.actor.WaitingTasks()
-	s.tasks = int32(tasks)
-	r.publishMessagesLocked()
-	s.inputs, s.ticks, s.skipped, s.late = r.stats.inputs, r.stats.ticks, r.stats.skipped, r.stats.late
-	s.numbers = append(s.numbers[:0], r.stats.numbers...)
+	s.refused, s.bytes = r.save.IsRejected(), int32(r.save.Bytes())
+	s.tasks = int32(r.actor.WaitingTasks())
+	if r.messages != nil {
+		if s.messages == nil {
+			s.messages = new(exchange.Status)
+		}
+		*s.messages = r.messages.Status(r.actor, &r.metrics.messages)
+	}
+	r.stats.Read(&s.meter)
 }
 
-func (r *room) countShown() {
-	now, was := r.actor.SyncStats(), r.stats.shown
-	if now == was {
-		return
-	}
-	r.stats.shown = now
-	r.metrics.states.Add(float64(now.States - was.States))
-	r.metrics.stateBytes.Add(float64(now.Bytes - was.Bytes))
-	r.metrics.statesLeftOut.Add(float64(now.LeftOut - was.LeftOut))
+// Players implements lag.Audience.
+func (s *status) Players() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.listing.Members + int(s.watching)
 }
 
-// withoutUnstoredLocked returns a listing without the labels and seats that are not yet durable. The caller holds
-// status.mu.
-func (r *room) withoutUnstoredLocked(l actor.Listing) actor.Listing {
-	if !r.save.HasJournal() {
-		return l
-	}
-	d := r.status.durable
-	d.update(listedOf(l, r.actor.Connected()), r.actor.Depends(), r.save.Released())
-	l.Labels, l.Open = d.Labels, d.Open && l.Open
-	return l
+// usesMessages reports whether the room has exchanged messages with others.
+func (s *status) usesMessages() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.messages != nil
 }
 
 // clear subtracts the room's members from the host's count.
@@ -163,77 +151,4 @@ func (f *fullness) now(rooms int, pressed bool) bool {
 	}
 	f.atLimit = rooms >= least
 	return f.atLimit || pressed
-}
-
-const (
-	measureInterval = time.Second     // for a room's custom numbers
-	windowFor       = 5 * time.Second // a room's lag is the maximum over one to two such windows
-)
-
-// roomStats are a room's statistics for operators. The loop owns them.
-type roomStats struct {
-	inputs  uint64
-	ticks   uint64
-	skipped uint64 // ticks
-	shown   share.Stats
-	late    windowMax
-	numbers []actor.Number
-	fresh   time.Time // when the numbers were measured
-	stale   bool      // the room has run since then
-}
-
-// windowMax is the maximum of recent values.
-type windowMax struct {
-	since    time.Time
-	now, was time.Duration
-}
-
-func (w *windowMax) add(at time.Time, d time.Duration) {
-	w.turn(at)
-	w.now = max(w.now, d)
-}
-
-func (w *windowMax) turn(at time.Time) {
-	switch age := at.Sub(w.since); {
-	case age >= 2*windowFor:
-		w.since, w.now, w.was = at, 0, 0
-	case age >= windowFor:
-		w.since, w.now, w.was = at, 0, w.now
-	}
-}
-
-func (w *windowMax) value() time.Duration { return max(w.now, w.was) }
-
-// observeLateness records the timer's lag.
-func (r *room) observeLateness(now time.Time, late time.Duration) {
-	r.recordLateness(now, late)
-	r.calls.cost.late = late
-	r.noteLate(now, late)
-}
-
-func (r *room) recordLateness(now time.Time, late time.Duration) {
-	r.metrics.lateness.Observe(late.Seconds())
-	r.stats.late.add(now, late)
-}
-
-// measure collects the room's custom numbers if that is due.
-func (r *room) measure(now time.Time) error {
-	if !r.measures {
-		return nil
-	}
-	v := &r.stats
-	if v.stale = now.Before(v.fresh.Add(measureInterval)); v.stale {
-		return nil
-	}
-	v.fresh = now
-	v.numbers = r.actor.Measure(now, v.numbers[:0])
-	return r.failed()
-}
-
-// measureAt returns when to refresh stale numbers, or zero.
-func (r *room) measureAt() time.Time {
-	if !r.stats.stale || r.save.AwaitsFailover() { // then with the checkpoint
-		return time.Time{}
-	}
-	return r.stats.fresh.Add(measureInterval)
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/base/sys/retry"
+	"github.com/limpet-games/limpet/rooms/internal/engine/move"
 	"github.com/limpet-games/limpet/rooms/internal/engine/tasks"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -17,7 +18,7 @@ const taskWaitPoll = 20 * time.Millisecond
 func (h *Host) AwaitTasksOf(ctx context.Context, id wire.RoomID) {
 	limit := tasks.MaxWait
 	if deadline, ok := ctx.Deadline(); ok {
-		limit = min(limit, time.Until(deadline)-moveTimeout-beginTimeout)
+		limit = min(limit, time.Until(deadline)-move.SendTimeout-move.BeginTimeout)
 	}
 	h.awaitTasks(ctx, limit, func() []*room {
 		if r := h.table.find(id); r != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/cluster/history"
 	"github.com/limpet-games/limpet/internal/base/sys/timer"
 	"github.com/limpet-games/limpet/rooms/internal/engine/claim"
+	"github.com/limpet-games/limpet/rooms/internal/engine/lag"
 	"github.com/limpet-games/limpet/rooms/internal/engine/watchdog"
 )
 
@@ -16,7 +17,7 @@ import (
 type callWatch struct {
 	watchdog.Calls
 	labels context.Context // for CPU profiles; nil while the room sleeps
-	lag    roomLag
+	lag    lag.Steps
 	cost   roomCost
 }
 
@@ -40,18 +41,32 @@ func (s *Supervisor) watch(ctx context.Context) error {
 		if wait = watchdog.Interval; len(all) == 0 {
 			wait = timer.Aligned(now, 2*watchdog.Interval) // the period of the process's other chores
 		}
-		s.lag.check(now, wait, all)
+		s.checkLag(now, wait, all)
 		readCPU := sync.OnceValue(s.cfg.readCPU)
 		for _, r := range all {
 			r.calls.Sample()
 			if s.stuck.Abandon(r.id, &r.calls.Calls, readCPU) {
 				call := r.calls.HungIn()
 				countFailure(s.calls, r.id, "hung", errors.New("no return from "+call))
-				s.lag.delayed(r, history.CauseRoom, now.Add(-watchdog.StuckAfter), now, "its code did not return")
+				s.lag.Delayed(r.id, &r.status, history.CauseRoom, now.Add(-watchdog.StuckAfter), now, "its code did not return")
 				s.failures.stuck.Add(1)
 				s.table.running.Go(r.abandon)
 			}
 		}
+	}
+}
+
+// checkLag records the delays that keep rooms from recording any. next is the time until the watchdog's next round.
+func (s *Supervisor) checkLag(now time.Time, next time.Duration, all []*room) {
+	if s.lag.Beat(now, next) {
+		for _, r := range all {
+			r.box.Wake()
+		}
+	}
+	round := s.lag.Check(now, next)
+	for _, r := range all {
+		round.Record(r.id, &r.status)
+		s.lag.JournalLate(r.id, &r.status, r.save.PausedFor(), now)
 	}
 }
 

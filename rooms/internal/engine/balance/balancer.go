@@ -316,7 +316,7 @@ func (b *Balancer) candidates() (all []candidate) {
 	now, settled := time.Now(), b.settled
 	b.mu.Unlock()
 	for _, r := range b.cfg.Host.Rooms() {
-		if !r.Ended() && !r.Pinned() && (now.Sub(r.ArrivedAt()) >= minStay || r.ArrivedAt().Before(settled)) {
+		if !r.HasEnded() && !r.Pinned() && (now.Sub(r.ArrivedAt()) >= minStay || r.ArrivedAt().Before(settled)) {
 			all = append(all, candidate{r.Want(), 1 + r.Members()})
 		}
 	}

@@ -151,7 +151,7 @@ func (r *run) due(now time.Time) (due []migration.Room) {
 	r.total = max(r.total, r.moved+len(all))
 	for _, room := range all {
 		b := r.blocked[room.ID()]
-		if room.Ended() || b != nil && (b.inFlight || now.Before(b.retryAt)) {
+		if room.HasEnded() || b != nil && (b.inFlight || now.Before(b.retryAt)) {
 			continue
 		}
 		if b == nil {
@@ -172,7 +172,7 @@ func (r *run) migrate(ctx context.Context, room migration.Room) time.Duration {
 	pause, err := r.migrateToAny(ctx, room, max(0, r.opts.Patience-time.Since(r.started)))
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if err == nil || room.Ended() {
+	if err == nil || room.HasEnded() {
 		delete(r.blocked, room.ID())
 		r.moved++
 		r.lastProgress = time.Now()
@@ -206,7 +206,7 @@ func (r *run) migrateToAny(ctx context.Context, room migration.Room, patience ti
 		}
 		tried[to.ID] = true
 		pause, err = host.Migrate(ctx, room.ID(), to, patience, migration.Drain)
-		if err == nil || errors.Is(err, migration.ErrNotReady) || room.Ended() {
+		if err == nil || errors.Is(err, migration.ErrNotReady) || room.HasEnded() {
 			return pause, err
 		}
 		err = fmt.Errorf("to %s: %w", to.ID.Name(), err)

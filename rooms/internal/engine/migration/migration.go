@@ -33,8 +33,8 @@ type Room interface {
 	Want() directory.Want
 	// Members counts the room's members.
 	Members() int
-	// Ended reports whether the instance has stopped or is stopping.
-	Ended() bool
+	// HasEnded reports whether the instance has stopped or is stopping.
+	HasEnded() bool
 	// Pinned reports whether rebalancing must skip the room, because it is placed by hash, is already migrating, or
 	// exchanges messages while builds differ.
 	Pinned() bool

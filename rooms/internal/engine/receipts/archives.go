@@ -1,7 +1,14 @@
 // Package receipts archives the receipts of commands with an idempotency key in the store, and caches them on a host.
 //
 // An archive belongs to a room's name, so it outlasts instances and incarnations. It holds only durable commands, so any host may
-// add to it without a claim.
+// add to it without a claim. An [Archiver] moves the receipts of a live room there.
+//
+// These invariants hold:
+//
+//  1. A receipt is in the room's checkpoint, in the archive of the room's name, or in both.
+//  2. It is archived only once its command is durable, so the archive never records what a crash can undo.
+//  3. A closing room archives all receipts before its tombstone is written. If the store cannot take them and the close
+//     must not wait, they are discarded, which is logged and counted.
 package receipts
 
 import (
@@ -56,6 +63,7 @@ type Archives struct {
 	clock *clock.Clock
 	log   zerolog.Logger
 	live  func(wire.RoomID) bool // reports whether a room runs here
+	spawn func(func())
 
 	rewrites *recentwrites.Scheduler
 	written  *recentwrites.Log[uint64, writtenBatch] // by ID
@@ -82,6 +90,7 @@ type Config struct {
 	Clock        *clock.Clock
 	Rewrites     *recentwrites.Scheduler
 	Live         func(wire.RoomID) bool // reports whether a room runs on the host
+	Go           func(func())           // runs a function in a goroutine, for which the host waits when it stops
 	MaxRoomBytes int64                  // of one archive; 0 selects the default
 	Log          zerolog.Logger
 	Metrics      prometheus.Registerer // may be nil
@@ -91,7 +100,7 @@ type Config struct {
 func New(cfg Config) *Archives {
 	f, rewrites := promauto.With(cfg.Metrics), cfg.Rewrites
 	s := &Archives{
-		store: cfg.Store, clock: cfg.Clock, log: cfg.Log, live: cfg.Live, rewrites: rewrites,
+		store: cfg.Store, clock: cfg.Clock, log: cfg.Log, live: cfg.Live, spawn: cfg.Go, rewrites: rewrites,
 		maxRoomBytes: cmp.Or(cfg.MaxRoomBytes, maxArchiveBytes), all: map[wire.RoomID]*Archive{},
 		refused: metric.Counters(prometheus.CounterOpts{Name: "limpet_command_keys_refused_total",
 			Help: "Commands with a new idempotency key that were rejected, by which limit was reached."}, metric.By("full", "checkpoint", "room", "host")),
@@ -244,7 +253,7 @@ func (s *Archives) WriteStored(ctx context.Context, l snapshot.LoadResult) error
 	if err == nil && len(list) > 0 {
 		ctx, cancel := context.WithTimeout(ctx, batch.Timeout)
 		defer cancel()
-		if err = s.Write(ctx, l.Claim.Room, list); !AcceptsOnlyCloses(err) {
+		if err = s.Write(ctx, l.Claim.Room, list); !acceptsOnlyCloses(err) {
 			return err
 		}
 	}
@@ -266,17 +275,14 @@ func storedReceipts(l snapshot.LoadResult) ([]actor.Receipt, error) {
 	return actor.StoredReceipts(c.Body, c.Journal.Entries)
 }
 
-// AcceptsOnlyCloses reports whether err comes from a full store in which closing rooms frees space, as in Redis. On a full disk,
+// acceptsOnlyCloses reports whether err comes from a full store in which closing rooms frees space, as in Redis. On a full disk,
 // a tombstone needs space like any other write, so discarding receipts would gain nothing.
-func AcceptsOnlyCloses(err error) bool {
+func acceptsOnlyCloses(err error) bool {
 	return errors.Is(err, snapshot.ErrFull) && !errors.Is(err, syscall.ENOSPC)
 }
 
 // Bytes returns the memory of all archives.
 func (s *Archives) Bytes() int64 { return s.bytes.Load() }
-
-// CountDiscarded counts receipts of a closing room that could not be archived.
-func (s *Archives) CountDiscarded(n int) { s.discarded.Add(float64(n)) }
 
 func newBatchID() uint64 {
 	var b [8]byte

@@ -101,8 +101,8 @@ func (r *Room) Want() directory.Want { return directory.Want{Room: r.id} }
 // Members implements migration.Room.
 func (r *Room) Members() int { return 0 }
 
-// Ended implements migration.Room.
-func (r *Room) Ended() bool { return r.moved.Load() }
+// HasEnded implements migration.Room.
+func (r *Room) HasEnded() bool { return r.moved.Load() }
 
 // Pinned implements migration.Room.
 func (r *Room) Pinned() bool { return r.Hashed }
