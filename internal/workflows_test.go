@@ -23,10 +23,13 @@ func TestWorkflowRunsEverySuite(t *testing.T) {
 		return strings.Fields(strings.ReplaceAll(string(m[1]), ",", " "))
 	}
 	var suites []string
-	rows := list("test/suites.txt", `(?s)\n([^#].+)`)
-	for i, phase := range rows[1:] {
-		if slices.Contains([]string{"compute", "clock", "alone"}, phase) && !strings.HasPrefix(rows[i], "prepare") {
-			suites = append(suites, rows[i])
+	rows, err := os.ReadFile(filepath.Join(root(t), "test/suites.txt"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, row := range regexp.MustCompile(`(?m)^([a-z0-9-]+) +(\w+)`).FindAllStringSubmatch(string(rows), -1) {
+		if suite, phase := row[1], row[2]; phase != "quick" && !strings.HasPrefix(suite, "prepare") {
+			suites = append(suites, suite)
 		}
 	}
 	jobs := list(".github/workflows/test.yaml", `suite: \[(.+)\]`)

@@ -76,21 +76,34 @@ func TestCIRunsEverySuiteOnce(t *testing.T) {
 	t.Parallel()
 	for _, command := range []string{".ci/run", "make -s test-all"} {
 		r := newCIRepo(t)
-		all, clock := r.listed("."), r.listed("clock")
-		out := r.must("MEETING='" + strings.Join(clock[:3], " ") + "' " + command)
+		all, spare := r.listed("."), r.listed("spare")
+		phaseOf := map[string]string{}
+		most := map[string]int{"quick": 1, "compute": 2, "spare": 1, "clock": 3, "browser": 1, "alone": 1}
+		for phase := range most {
+			for _, suite := range r.listed(phase) {
+				phaseOf[suite] = phase
+			}
+		}
+		out := r.must("MEETING='" + strings.Join(append(r.listed("clock")[:3], spare[0]), " ") + "' " + command)
 		if totals := fmt.Sprintf("\n%d passed, 0 failed\n", 2*len(all)); !strings.HasSuffix(out, totals) {
 			t.Errorf("the output of %s does not end with %q:\n%s", command, totals, out)
 		}
 		var started, running []string
-		needsQuiet := func(suite string) bool { return !slices.Contains(clock, suite) }
 		for event := range strings.FieldsSeq(r.must("cat events")) {
 			if suite := event[1:]; event[0] == '+' {
 				started, running = append(started, suite), append(running, suite)
 			} else {
 				running = slices.DeleteFunc(running, func(s string) bool { return s == suite })
 			}
-			if len(running) > 3 || (len(running) > 1 && slices.ContainsFunc(running, needsQuiet)) {
-				t.Errorf("%s runs %v side by side", command, running)
+			in := map[string]int{}
+			for _, suite := range running {
+				in[phaseOf[suite]]++
+			}
+			mayMeet := len(in) == 1 || len(in) == 2 && in["spare"] > 0 && in["clock"]+in["browser"] > 0
+			for phase, n := range in {
+				if n > most[phase] || !mayMeet {
+					t.Errorf("%s runs %v side by side", command, running)
+				}
 			}
 		}
 		slices.Sort(started)
@@ -105,7 +118,7 @@ func TestCIFailsWithAnySuite(t *testing.T) {
 	t.Parallel()
 	r := newCIRepo(t)
 	totals := fmt.Sprintf("\n%d passed, 1 failed\n", 2*len(r.listed("."))-1)
-	for _, phase := range []string{"quick", "compute", "clock"} {
+	for _, phase := range []string{"quick", "compute", "spare", "clock"} {
 		suite := r.listed(phase)[1]
 		out, err := r.shell("FAILING=" + suite + " .ci/run")
 		if err == nil || !strings.HasSuffix(out, totals) || !strings.Contains(out, "\n"+suite+": failed\n") {
@@ -114,14 +127,12 @@ func TestCIFailsWithAnySuite(t *testing.T) {
 	}
 }
 
-// The first suite has taken ten times as long as listed, so the second would not end within the hour that is left.
-func TestCINamesWhatItLeavesOut(t *testing.T) {
+func TestCINamesWhatItCannotInstall(t *testing.T) {
 	t.Parallel()
 	r := newCIRepo(t)
-	r.must(`printf '%s\n' 'go quick 100' 'race compute 400' 'godot clock 1 optional' 'docs compute 10' >test/suites.txt`)
-	r.must("mkdir results && echo 'go 1000 1000 2 0 100 ok' >results/table")
-	out := r.must("UNAVAILABLE=godot TEST_RESULTS=results TEST_DEADLINE=$(($(date +%s) + 3600)) test/summarize")
-	named := regexp.MustCompile(`Left out: godot, .*installed.*\nLeft out: race, .*in time`)
+	r.must(`printf '%s\n' 'godot clock optional' 'docs spare' >test/suites.txt`)
+	out := r.must("UNAVAILABLE=godot test/summarize")
+	named := regexp.MustCompile(`Left out: godot, .*installed`)
 	if events := r.must("cat events"); events != "+docs\n-docs\n" || !named.MatchString(out) {
 		t.Errorf("the events are %q, and the output:\n%s", events, out)
 	}
@@ -130,8 +141,8 @@ func TestCINamesWhatItLeavesOut(t *testing.T) {
 func TestCIRunsSuitesAloneOnASlowMachine(t *testing.T) {
 	t.Parallel()
 	r := newCIRepo(t)
-	r.must(`printf '%s\n' 'e2e clock 1' 'browser clock 1' >test/suites.txt && sed -i '2a sleep 0.5' test/suite`)
-	r.must("mkdir results && echo 'go 300 300 2 0 100 ok' >results/table && TEST_RESULTS=results test/summarize")
+	r.must(`printf '%s\n' 'e2e clock' 'browser clock' >test/suites.txt && sed -i '2a sleep 0.5' test/suite`)
+	r.must("mkdir results && echo 'go 700 700 2 0 quick ok' >results/table && TEST_RESULTS=results test/summarize")
 	if events := r.must("cat events"); events != "+e2e\n-e2e\n+browser\n-browser\n" {
 		t.Errorf("the events are %q", events)
 	}
