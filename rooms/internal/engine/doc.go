@@ -36,7 +36,7 @@
 //   - reminders (reminders*.go): starts rooms for their tasks and alarms, with packages reminder and tasks.
 //   - courier.Courier (messages*.go), transfers (transfer*.go) and [Commands]: what reaches a room from other rooms and backends.
 //   - migrator and incomingMigrations: migrations.
-//   - [Handover] (handover*.go): restarts in place.
+//   - [Handover] (handover*.go): restarts in place, with package handoverfile.
 //
 // A new feature gets a part of its own.
 //

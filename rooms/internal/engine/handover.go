@@ -12,6 +12,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/sys/fault"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/engine/claimer"
+	"github.com/limpet-games/limpet/rooms/internal/engine/handoverfile"
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
 	"github.com/limpet-games/limpet/rooms/internal/engine/storehealth"
 	"github.com/limpet-games/limpet/snapshot"
@@ -65,6 +66,7 @@ type Handover struct {
 	lease      *lease.Lease
 	health     *storehealth.Monitor
 	claims     *claimer.Claimer
+	file       *handoverfile.Keeper
 	supervisor *Supervisor
 
 	starter  roomStarter
@@ -93,7 +95,7 @@ func (ho *Handover) Start(ctx context.Context, o HandOverOptions) (l *HandoverSt
 		return nil, false, err
 	}
 	until := l.Began.Add(o.Within)
-	head := handover.Header{Node: string(ho.cfg.Node), Build: o.Build, Until: until, Lease: ho.lease.Holder(), Store: ho.store()}
+	head := handover.Header{Node: string(ho.cfg.Node), Build: o.Build, Until: until, Lease: ho.lease.Holder(), Store: ho.file.Store()}
 	if !o.Away {
 		head.Mark = lease.RestartMarker(ho.cfg.Node, l.Marks)
 	}

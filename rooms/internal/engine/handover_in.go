@@ -182,10 +182,7 @@ func (ho *Handover) takeFile(ctx context.Context) (*handover.Reader, error) {
 	if !ho.cfg.awaitGate(ctx) { // meanwhile other hosts may take the rooms over
 		return nil, context.Cause(ctx)
 	}
-	if err := ho.checkStore(ctx, head.Store); err != nil {
-		return nil, err
-	}
-	return handover.Take(ho.cfg.Shared)
+	return ho.file.Take(ctx, head)
 }
 
 func ms(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
@@ -208,7 +205,7 @@ func (ho *Handover) endMark(node directory.NodeID, mark, holder snapshot.Holder)
 	}
 }
 
-// Rooms that wait for their copies share the store's round trips. The larger they are, the fewer do so, to limit memory.
+// Rooms that wait for Hooks.BeforeStart to copy them share the store's round trips. The larger they are, the fewer do so, to limit memory.
 const (
 	maxConcurrentCopies = batch.MaxSize * batch.Concurrency
 	smallCopy           = 32 << 10
@@ -331,7 +328,7 @@ func (ho *Handover) takeClaim(ctx context.Context, from handover.Store, c snapsh
 	holder := ho.lease.Holder()
 	next, err := ho.claims.HandOffUntil(ctx, snapshot.HandOffRequest{Claim: c, Holder: holder, Nonce: claimer.NewNonce()})
 	if errors.Is(err, snapshot.ErrMissing) { // the store lost the room, but it is in shared memory
-		if err := ho.checkRestore(ctx, from, c); err != nil {
+		if err := ho.file.CheckRestore(ctx, from, c); err != nil {
 			return grant{}, err
 		}
 		return granted(ho.claims.Claim(ctx, claimer.RestoreOf(c)))

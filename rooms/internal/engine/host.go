@@ -22,6 +22,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/engine/builds"
 	"github.com/limpet-games/limpet/rooms/internal/engine/claimer"
 	"github.com/limpet-games/limpet/rooms/internal/engine/drain"
+	"github.com/limpet-games/limpet/rooms/internal/engine/handoverfile"
 	"github.com/limpet-games/limpet/rooms/internal/engine/inflight"
 	"github.com/limpet-games/limpet/rooms/internal/engine/lag"
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
@@ -183,6 +184,10 @@ func (h *Host) initMigration() {
 		cfg: cfg, log: h.log, kinds: h.kinds, metrics: h.metrics, table: h.table, lease: h.lease, health: h.Health,
 		claims: h.claims, supervisor: h.Supervisor, starter: h, draining: h.Drainer.Draining,
 		adoption: adoption{done: make(chan struct{})},
+		file: handoverfile.New(handoverfile.Config{
+			Path: cfg.Shared, Inherited: cfg.Inherited != nil, Store: cfg.Store, StoreAddress: cfg.StoreAddress,
+			StoreID: h.Health.StoreID, Load: h.claims.Load, Replaced: h.Health.Loss.Replaced, Log: h.log,
+		}),
 	}
 }
 
