@@ -415,7 +415,7 @@ func (h *Host) addLive(r *room) bool {
 	h.cfg.hooks.AfterStart(Instance{r}, Started{At: r.began, Origin: r.origin, Age: r.restoredAge})
 	h.table.running.Add(1) // until the instance ends
 	r.box.Wake()
-	if r.mayRest() {
+	if r.calls.mayRest() {
 		r.box.Rest(r, &r.timer)
 	} else { // not on a worker, because a crash is also attributed to the room whose goroutine has started the crashing one
 		go r.Run()

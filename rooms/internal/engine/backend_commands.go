@@ -45,7 +45,13 @@ func (cs *Commands) Send(ctx context.Context, id wire.RoomID, c actor.Command) (
 	if r != nil && c.Keyed {
 		o.archive = cs.archives.Acquire(id)
 		defer cs.archives.Release(o.archive)
-		if err := r.loadArchive(ctx, o.archive); err != nil {
+		// The archive has the receipts of earlier instances, and of earlier rooms of this name. The first instance of a
+		// room without durability holds all its own, and must work during a store outage.
+		holdsAll := !r.durable() && r.claim.Epoch == wire.Epoch(r.claim.Incarnation)
+		if !holdsAll || !r.host.Health.Unavailable() {
+			err = cs.archives.Load(ctx, o.archive, r.began)
+		}
+		if err != nil {
 			return nil, errNoReceipts(err)
 		}
 	}
@@ -59,15 +65,6 @@ func (cs *Commands) Send(ctx context.Context, id wire.RoomID, c actor.Command) (
 		return nil, o.told.Err
 	}
 	return o.told.Data, nil
-}
-
-// loadArchive loads the receipts archived by earlier instances and earlier rooms of this name. It runs outside the
-// loop.
-func (r *room) loadArchive(ctx context.Context, a *receipts.Archive) error {
-	if !r.durable() && r.claim.Epoch == wire.Epoch(r.claim.Incarnation) && r.host.Health.Unavailable() {
-		return nil // the room holds all its own receipts, and must work during a store outage
-	}
-	return r.host.archives.Load(ctx, a, r.began)
 }
 
 // TicketIssued closes a live room that awaits tickets to everybody else, and returns once that is durable.

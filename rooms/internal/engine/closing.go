@@ -54,9 +54,10 @@ func (r *room) writeTombstone(c snapshot.Claim) {
 	})
 }
 
-// fencedByOwnClose reports whether a save has failed only because the room's own tombstone was stored first.
-func (r *room) fencedByOwnClose(err error) bool {
-	return r.close != nil && errors.Is(err, snapshot.ErrFenced)
+// hasFenced reports whether a save has failed only because the room's own tombstone was stored first. c is nil if the room
+// has not closed.
+func (c *closeRequest) hasFenced(err error) bool {
+	return c != nil && errors.Is(err, snapshot.ErrFenced)
 }
 
 // closed handles the tombstone's result, and returns why the instance ends.

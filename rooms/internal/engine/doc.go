@@ -11,10 +11,26 @@
 //
 //   - Start: activate.go, creation.go, restore.go, repair.go.
 //   - Running: room.go, loop.go, sleep.go; matchmaking in listing.go and seats.go.
-//   - Durability: saving.go, with package save.
-//   - The claim: claim_state.go and claim_replace.go, with package claim.
-//   - Migration: move.go has the protocol; move_out.go, move_in.go.
-//   - End: closing.go, ending.go.
+//   - Durability: saving.go.
+//   - The claim: claim_state.go and claim_replace.go.
+//   - Migration: move_out.go, move_in.go.
+//   - End: closing.go, ending.go, failure.go.
+//
+// # The parts of an instance
+//
+// A step has five phases, which are methods in loop.go: catchUp, advance, persist, deliver and report. It then arms the timer.
+// The phases call the instance's parts. Each is a package that owns its state and knows no instance:
+//
+//   - mailbox and outbox: the events and the timer that wake the room, and the output that waits to be sent.
+//   - save (beside this package): what is unsaved, what is being written, and which output waits for it.
+//   - claim: the state of the instance's right to write. move: its migration to another host.
+//   - reminder and tasks: work for which no client would start the room.
+//   - exchange and receipts: messages to other rooms, and the responses to commands with a key.
+//   - seats: matchmaking's reservations. idle: when an empty room is unloaded or deleted.
+//   - pacing: when a room ticks, and whether its inputs wait for that.
+//   - roster, meter and lag: its members, counts and delays, for other goroutines.
+//
+// # The parts of a host
 //
 // [Host] starts rooms and serves the directory. Its parts own everything else, and none of them holds the Host. Those that
 // need no live room are packages of their own:

@@ -1,6 +1,10 @@
 package engine
 
-import "time"
+import (
+	"time"
+
+	"github.com/limpet-games/limpet/internal/base/sys/timer"
+)
 
 // This file unloads empty rooms; see empty.go in package actor.
 
@@ -28,7 +32,7 @@ func (r *room) idleAt() time.Time {
 	case r.host.reminders.background.unloadsEarly(r, at):
 		return r.idle.EmptySince()
 	}
-	return later(at, r.messages.StaysUntil(r.kind.EmptyAfter))
+	return timer.Later(at, r.messages.StaysUntil(r.kind.EmptyAfter))
 }
 
 // emptyAt returns when the room is next due to rest or to be unloaded, or zero.
@@ -36,5 +40,5 @@ func (r *room) emptyAt() time.Time {
 	if r.actor.Rests() {
 		return r.idleAt()
 	}
-	return earliest(r.idle.RestAt(r.actor), r.idleAt())
+	return timer.Earliest(r.idle.RestAt(r.actor), r.idleAt())
 }

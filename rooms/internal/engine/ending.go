@@ -95,7 +95,7 @@ func (r *room) end(why error) {
 	case errors.As(why, &left):
 		behind := r.save.Unsaved() && !r.save.Journaling() // no output went beyond the journal
 		if err := r.stopAndSave(); err != errAbandoned {
-			left.part.leftToStore(r, behind && err != nil && !r.fencedByOwnClose(err))
+			left.part.leftToStore(r, behind && err != nil && !r.close.hasFenced(err))
 			r.remove(nil)
 		}
 	case errors.Is(why, errUnused):
@@ -156,7 +156,7 @@ func (r *room) refuseWaiting() {
 		case evAttach:
 			refuse(ev.port.link, *ev.attach, notHere, r.host.metrics)
 		case evPacket:
-			r.returnPacket(ev.packet)
+			returnPacket(r.host.courier, ev.packet)
 		}
 	}
 }
@@ -171,7 +171,9 @@ func (r *room) notifyAndRemove(code wire.Code, text string, next *pendingActivat
 func (r *room) sendGone(code wire.Code, text string) {
 	for p := range r.ports {
 		if !p.down {
-			r.sendMoved(p)
+			if r.movedTo != nil { // the new location precedes the message that this instance has ended
+				r.send(p, peer.KindMoved, movedTo(p.handle, r.claim.Epoch, *r.movedTo), false)
+			}
 			g := peer.Gone{Handle: p.handle, Epoch: r.claim.Epoch, Code: code, Text: text}
 			if err := p.link.Send(peer.KindGone, g.Append(nil), nil); err != nil {
 				p.link.Close(fmt.Errorf("end room %s: %w", r.id, err))
@@ -270,7 +272,7 @@ func (r *room) stopAndSave() error {
 	if err == nil && r.save.HasJournal() && r.host.lease.Valid() {
 		r.flush()
 	}
-	if err != nil && !r.host.Health.Bypassed() && !r.fencedByOwnClose(err) {
+	if err != nil && !r.host.Health.Bypassed() && !r.close.hasFenced(err) {
 		r.log().Error().Err(err).Msg("failed to save stopped room")
 	}
 	if r.calls.Abandoned() {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/cluster/history"
 	"github.com/limpet-games/limpet/internal/base/reason"
-	"github.com/limpet-games/limpet/internal/base/sys/fault"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/engine/quarantine"
 	"github.com/limpet-games/limpet/wire"
@@ -61,7 +60,7 @@ func (r *room) recordFailure(f *failedError) failureOutcome {
 		h.Supervisor.breakdowns.put(r.id, b)
 	}
 	// Without a poison input the build may be at fault, and another host's may succeed.
-	noted := !poisoned || r.storeFailure()
+	noted := !poisoned || !r.durable() || h.Supervisor.storeFailure(r.claim)
 	if !r.durable() {
 		ctx, cancel := context.WithTimeout(context.Background(), storeTimeout)
 		defer cancel()
@@ -91,22 +90,6 @@ func (r *room) endFailed(f *failedError) {
 		next.packet = f.packet
 	}
 	r.notifyAndRemove(a.code, a.text, next)
-}
-
-// storeFailure writes the failure to the store within Config.ClaimTimeout, and reports whether that succeeded.
-func (r *room) storeFailure() bool {
-	if !r.durable() {
-		return true
-	}
-	ctx, cancel := context.WithTimeout(r.host.table.runCtx(), r.host.cfg.ClaimTimeout)
-	defer cancel()
-	fault.Point("fail.before-note")
-	if err := r.host.Supervisor.storeNote(ctx, r.claim); err != nil {
-		r.log().Warn().Err(err).Msg("failed to record the room's failure in the store")
-		return false
-	}
-	fault.Point("fail.noted")
-	return true
 }
 
 // isHang reports whether a failure has leaked a goroutine, which may take a CPU from the host's other rooms. A panic

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/base/peer"
+	"github.com/limpet-games/limpet/internal/base/sys/timer"
 )
 
 const (
@@ -42,10 +43,10 @@ func (c *gatewayClock) heard(now time.Time, sent time.Duration) (late bool) {
 		}
 		c.fastest, c.windowEnd = zero, now.Add(clockWindow)
 	}
-	c.zero, c.fastest = earliest(c.zero, zero), earliest(c.fastest, zero)
+	c.zero, c.fastest = timer.Earliest(c.zero, zero), timer.Earliest(c.fastest, zero)
 	late = zero.Sub(c.zero) > peer.DeadlineLead
 	if late && now.Sub(c.lateAt) > peer.DeadlineLead { // the messages behind one stall count once
-		c.lateAt, c.debtEnd = now, earliest(later(c.debtEnd, now).Add(lateCost), now.Add(maxLateDebt))
+		c.lateAt, c.debtEnd = now, timer.Earliest(timer.Later(c.debtEnd, now).Add(lateCost), now.Add(maxLateDebt))
 	}
 	return late
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/internal/base/sys/fault"
 	"github.com/limpet-games/limpet/internal/base/sys/prefetch"
+	"github.com/limpet-games/limpet/internal/base/sys/timer"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/engine/idle"
 	"github.com/limpet-games/limpet/rooms/internal/save"
@@ -61,15 +62,12 @@ func (r *room) run(ctx context.Context) (why error) {
 			r.awake()
 			why = r.step(ctx)
 		}
-		if why != nil || r.mayRest() {
+		if why != nil || r.calls.mayRest() {
 			return why
 		}
 		<-r.box.Ready()
 	}
 }
-
-// mayRest is false in an isolated kind, where a crash is attributed to its room by goroutine ID.
-func (r *room) mayRest() bool { return r.calls.Slot() == nil }
 
 // prefetch loads what every step uses into the CPU's cache, which other rooms have filled since the last one.
 func (r *room) prefetch() {
@@ -402,19 +400,19 @@ func (r *room) checkpointOrEnd(now time.Time) error {
 func (r *room) arm(now time.Time) {
 	due, saveBlocked := r.save.Next(now)
 	if !r.save.Paused() {
-		due = earliest(due, r.actor.Next(), r.reserved.Next(), r.emptyAt(), r.in.resends.Next(),
+		due = timer.Earliest(due, r.actor.Next(), r.reserved.Next(), r.emptyAt(), r.in.resends.Next(),
 			r.members.Next(r.actor.MemberChanges()), r.reminded.Next(r.actor, r.began, now))
 		if at := r.stats.Next(); !at.IsZero() && !r.save.AwaitsFailover() { // otherwise with the checkpoint
-			due = earliest(due, at)
+			due = timer.Earliest(due, at)
 		}
 		if !r.Closes() {
-			due = earliest(due, r.messages.AnnounceAt())
+			due = timer.Earliest(due, r.messages.AnnounceAt())
 		}
 	}
 	if !due.IsZero() && due.Before(now) { // a deadline that had passed before this step must not count as lag
 		due = now
 	}
-	r.timer.Set(now, due, r.mayRest())
+	r.timer.Set(now, due, r.calls.mayRest())
 	r.checkInvariants(saveBlocked)
 }
 

@@ -76,7 +76,7 @@ func (h courierHost) Absent(ctx context.Context, id wire.RoomID) bool {
 // already, and a response from this one would tell that room's peers that it has ended.
 func (r *room) handlePacket(now time.Time, p *mail.Packet) error {
 	if r.Closes() {
-		r.returnPacket(p)
+		returnPacket(r.host.courier, p)
 	} else if withhold, again := exchange.Withhold(r.actor, p); again != nil {
 		r.host.cfg.hooks.PeerGone(again) // if its queue is full, the room's next acknowledgment returns too
 	} else if !withhold {
@@ -94,10 +94,10 @@ func (r *room) handlePacket(now time.Time, p *mail.Packet) error {
 	return nil
 }
 
-// returnPacket tells the origin of a packet that this instance will not handle it.
-func (r *room) returnPacket(p *mail.Packet) {
+// returnPacket tells the origin of a packet that the instance which has got it will not handle it.
+func returnPacket(by *courier.Courier, p *mail.Packet) {
 	if p.Returned == 0 {
-		r.host.courier.Send(p.Return(mail.Moved, ""))
+		by.Send(p.Return(mail.Moved, ""))
 	}
 }
 

@@ -7,12 +7,27 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/base/isolate"
+	"github.com/limpet-games/limpet/internal/base/sys/fault"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/engine/quarantine"
 	"github.com/limpet-games/limpet/rooms/internal/save/batch"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
+
+// storeFailure writes an instance's failure to the store within Config.ClaimTimeout, and reports whether that succeeded.
+func (s *Supervisor) storeFailure(c snapshot.Claim) bool {
+	ctx, cancel := context.WithTimeout(s.table.runCtx(), s.cfg.ClaimTimeout)
+	defer cancel()
+	fault.Point("fail.before-note")
+	if err := s.storeNote(ctx, c); err != nil {
+		log := s.log.Hook(tag{c.Room, c.Epoch})
+		log.Warn().Err(err).Msg("failed to record the room's failure in the store")
+		return false
+	}
+	fault.Point("fail.noted")
+	return true
+}
 
 // storeNote writes a room's failures to the store, so that every later start sees them. After an error they may not be
 // stored.

@@ -51,13 +51,6 @@ func movedTo(handle wire.Handle, epoch wire.Epoch, loc directory.Location) []byt
 	}.Append(nil)
 }
 
-// sendMoved sends a gateway the room's new location. It precedes the message that this instance has ended.
-func (r *room) sendMoved(p *port) {
-	if r.movedTo != nil {
-		r.send(p, peer.KindMoved, movedTo(p.handle, r.claim.Epoch, *r.movedTo), false)
-	}
-}
-
 // sendRedirect sends the room's new location to a gateway with a stale route, before its attach is rejected.
 func (g *gatewayLink) sendRedirect(a peer.Attach) {
 	if loc, ok := g.owner.redirects.find(a.Room); ok && loc.Epoch > 0 {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/base/reason"
+	"github.com/limpet-games/limpet/internal/base/sys/timer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
@@ -133,7 +134,7 @@ func (h *Host) prepare(k rooms.Kind, c snapshot.Claim, from startState, now time
 		Settings: from.made.Settings, Request: from.made.ID, Access: from.request.Access(), ByMessage: from.request.ByMessage(),
 		Creator: actor.Creator{Member: from.made.Creator.Member, Player: from.made.Creator.Player},
 		Host:    string(h.cfg.Node), Log: slog.New(zerolog.NewSlogHandler(h.log.Hook(tag{room: c.Room}))), Seed: seed(),
-		Saved: from.body, Age: from.age, Time: later(h.clock.At(now),
+		Saved: from.body, Age: from.age, Time: timer.Later(h.clock.At(now),
 			from.at), MigrationState: from.migrationState, MaxTransit: from.maxTransit, Poisoned: h.Supervisor.quarantine.PoisonOf(c.Room),
 		StateVersion: from.version, Writes: func() uint32 { return h.Versions.Written(*kind) },
 		Journal: from.journal.Entries, JournalBase: from.journal.Base, Progress: from.progress.note,

@@ -71,7 +71,7 @@ type room struct {
 	moving  atomic.Bool   // a migration has been requested
 	checked atomic.Bool   // a check whether it was superseded is in flight
 	status  status
-	members roster.Roster
+	members roster.Roster // stats.go
 	calls   *callWatch
 }
 

@@ -38,24 +38,6 @@ func waitFor(wg *sync.WaitGroup, d time.Duration) bool {
 	}
 }
 
-func later(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
-}
-
-// earliest returns the first of the times that are not zero.
-func earliest(ts ...time.Time) time.Time {
-	var first time.Time
-	for _, t := range ts {
-		if !t.IsZero() && (first.IsZero() || t.Before(first)) {
-			first = t
-		}
-	}
-	return first
-}
-
 // goAll runs each function in its own goroutine of eg.
 func goAll(ctx context.Context, eg *errgroup.Group, runs ...func(context.Context) error) {
 	for _, run := range runs {

@@ -21,6 +21,9 @@ type callWatch struct {
 	cost   roomCost
 }
 
+// mayRest is false in an isolated kind, where a crash is attributed to its room by goroutine ID.
+func (c *callWatch) mayRest() bool { return c.Slot() == nil }
+
 // watch is the watchdog. It abandons rooms whose code does not return. A goroutine cannot be killed, so it is leaked
 // and the result of its call is ignored.
 func (s *Supervisor) watch(ctx context.Context) error {
