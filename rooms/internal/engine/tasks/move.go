@@ -17,7 +17,8 @@ import (
 //
 // but not for the attempts of a task that is overdue already, as when its service is down.
 const (
-	MaxWait       = Timeout // enough for all attempts that were running at first
+	// MaxWait is how long a move waits at most. It is enough for all attempts that were running at first.
+	MaxWait       = Timeout
 	cheapToRepeat = 500 * time.Millisecond
 )
 
