@@ -142,7 +142,7 @@ func playOut(t *testing.T, kind rooms.Kind, moves []int) (dir string, room wire.
 		}
 		var before []byte
 		for i, m := range moves {
-			before = checkpoint(t, store, room)
+			before = storedBody(t, store, room)
 			stop := play(t, store, directory.MakeNodeID("host", uint64(i+1)), kind, room, wire.MemberID(100+i), m)
 			if i == len(moves)-1 {
 				dir = copied(t, live)
@@ -159,7 +159,7 @@ func playOut(t *testing.T, kind rooms.Kind, moves []int) (dir string, room wire.
 		if err != nil {
 			t.Fatal(err)
 		}
-		after := checkpoint(t, store, room)
+		after := storedBody(t, store, room)
 		if err := store.Shut(); err != nil {
 			t.Fatal(err)
 		}
@@ -180,7 +180,7 @@ func copied(t *testing.T, dir string) string {
 }
 
 // checkpoint is what a store has of a room beside its journal, nil if nothing.
-func checkpoint(t *testing.T, store snapshot.Store, room wire.RoomID) []byte {
+func storedBody(t *testing.T, store snapshot.Store, room wire.RoomID) []byte {
 	t.Helper()
 	loaded, err := store.Load(t.Context(), []wire.RoomID{room})
 	if err != nil {

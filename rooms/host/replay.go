@@ -15,6 +15,8 @@ import (
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
+	"github.com/limpet-games/limpet/rooms/internal/actor/journal"
 	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
 	"github.com/limpet-games/limpet/rooms/internal/manage/deploycheck"
 	"github.com/limpet-games/limpet/snapshot"
@@ -135,7 +137,7 @@ func (p *replayer) run(store snapshot.Store, kinds map[string]rooms.Kind, room w
 	if err := p.out.Encode(p.end(a)); err != nil {
 		return err
 	}
-	if why := a.Diverged(); why != "" {
+	if why := a.Recovery().Diverged(); why != "" {
 		return fmt.Errorf("replay diverged %s", why)
 	}
 	return nil
@@ -148,7 +150,7 @@ func (p *replayer) reached(room wire.RoomID, a *actor.Room) error {
 			return fmt.Errorf("replay room %s: %w", room, err)
 		}
 	}
-	if p.to > a.Sequence() && a.Diverged() == "" {
+	if p.to > a.Sequence() && a.Recovery().Diverged() == "" {
 		return fmt.Errorf("replay room %s: journal ends after message %d, --to asks for %d", room, a.Sequence(), p.to)
 	}
 	return nil
@@ -166,7 +168,7 @@ func (p *replayer) before(r *actor.Room) error {
 // replay replays a room, and prints its events up to the requested message.
 func (p *replayer) replay(kinds map[string]rooms.Kind, room wire.RoomID, l snapshot.LoadResult) (*actor.Room, error) {
 	var failed error
-	a, err := copies.LoadStored(kinds, room, l, nil, func(e actor.Entry, r *actor.Room) {
+	a, err := copies.LoadStored(kinds, room, l, nil, func(e journal.Entry, r *actor.Room) {
 		if !p.began {
 			p.began, failed = true, p.before(r)
 		}
@@ -181,8 +183,8 @@ func (p *replayer) replay(kinds map[string]rooms.Kind, room wire.RoomID, l snaps
 	return a, errors.Join(failed, err)
 }
 
-func (p *replayer) show(e actor.Entry, r *actor.Room) error {
-	if e.Kind == actor.EntryTick && !p.ticks || e.Kind == actor.EntryReserve {
+func (p *replayer) show(e journal.Entry, r *actor.Room) error {
+	if e.Kind == journal.Tick && !p.ticks || e.Kind == journal.Reserve {
 		return nil
 	}
 	s := step{
@@ -200,7 +202,7 @@ func (p *replayer) show(e actor.Entry, r *actor.Room) error {
 }
 
 func (p *replayer) end(r *actor.Room) step {
-	return step{Event: "end", At: r.Now().UTC(), Seq: r.Sequence(), State: stateOf(r)}
+	return step{Event: "end", At: r.API().Now().UTC(), Seq: r.Sequence(), State: stateOf(r)}
 }
 
 // readable returns bytes for JSON output: unchanged if they are valid JSON, and otherwise as a string.
@@ -216,9 +218,9 @@ func readable(b []byte) any {
 
 // stateOf returns the handler's state for JSON output.
 func stateOf(r *actor.Room) any {
-	v, err := r.State()
+	v, err := r.Game().Plain()
 	if err != nil {
 		return err.Error()
 	}
-	return actor.PlainJSON(v)
+	return checkpoint.PlainJSON(v)
 }

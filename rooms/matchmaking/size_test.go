@@ -12,6 +12,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/actor/admit"
+	"github.com/limpet-games/limpet/rooms/internal/actor/part"
 	"github.com/limpet-games/limpet/rooms/matchmaking"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -61,15 +62,15 @@ func fullCheckpoint(t *testing.T, maxMembers int) int {
 		r.Dispatch(now, &asked)
 		r.Finish(now, actor.AdmitResult{Application: asked.last, Data: ticket})
 	}
-	body, _, err := r.Encode()
-	if err != nil || r.Len() != kind.MaxMembers {
-		t.Fatalf("%d of %d players have joined: %v", r.Len(), kind.MaxMembers, err)
+	body, _, err := r.Encoder().Encode()
+	if err != nil || r.Roster().Len() != kind.MaxMembers {
+		t.Fatalf("%d of %d players have joined: %v", r.Roster().Len(), kind.MaxMembers, err)
 	}
 	data, err := snapshot.AppendEncoded(nil, snapshot.Header{Kind: "ranked", Incarnation: 1, Epoch: 1, Seq: 1}, body)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Logf("%d players: %d bytes, %d compressed", r.Len(), len(body), len(data))
+	t.Logf("%d players: %d bytes, %d compressed", r.Roster().Len(), len(body), len(data))
 	return len(data)
 }
 
@@ -85,7 +86,7 @@ func TestFullQueueFitsInACheckpoint(t *testing.T) {
 
 // application keeps the last call of Admit that a room has asked for.
 type application struct {
-	actor.Outside
+	part.Outside
 	last *admit.Application
 }
 

@@ -2,7 +2,7 @@ package roomtest
 
 import (
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/command"
 	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
 	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 	"github.com/limpet-games/limpet/wire"
@@ -29,9 +29,9 @@ func (rt *Room) Command(data any) (answer []byte, err error) {
 	rt.t.Helper()
 	rt.load()
 	rt.commands++
-	a, kept := rt.actor.Command(rt.w.now, actor.Command{ID: wire.Instance{0: 1, 15: rt.commands}, Data: rt.encode(route.Command, data)})
+	a, kept := rt.actor.Command(rt.w.now, command.Command{ID: wire.Instance{0: 1, 15: rt.commands}, Data: rt.encode(route.Command, data)})
 	rt.endEvent()
-	if !rt.actor.IsDurable(kept) {
+	if !rt.actor.Commit().Durable(kept) {
 		rt.t.Fatalf("the response to the command never became durable")
 	}
 	if a.Err != nil {

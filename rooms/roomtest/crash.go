@@ -108,7 +108,7 @@ func (rt *Room) restore() {
 			p.attach(peer.WhyReattach)
 		}
 	}
-	if rt.actor.Waits() {
+	if rt.actor.Outage().Waits() {
 		rt.endEvent() // the players resend their inputs
 		rt.answerRollCall()
 		rt.actor.Tick(rt.w.now)
@@ -120,10 +120,10 @@ func (rt *Room) restore() {
 // answerRollCall tells the room that the members who have not returned by now have left.
 func (rt *Room) answerRollCall() {
 	var reports []rollcall.Member
-	for m := range rt.actor.Members {
+	for m := range rt.actor.API().Members {
 		reports = append(reports, rollcall.Member{ID: wire.MemberID(m.ID()), Generation: ^wire.Generation(0), Left: true})
 	}
-	rt.actor.RollCalled(reports)
+	rt.actor.Outage().RollCalled(reports)
 }
 
 // Restart simulates a planned migration to another host: it calls Stop, saves a

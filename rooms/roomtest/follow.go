@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/limpet-games/limpet/internal/base/peer"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
+	"github.com/limpet-games/limpet/rooms/internal/actor/seating"
 	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -21,7 +21,7 @@ func (w *World) reserveSeats(from wire.RoomID, o transfer.SeatRequest) (transfer
 	var create *creation
 	if o.Incarnation == 0 {
 		if w.kinds[o.Room.Kind()].PerUser && !o.ForOwner && !o.Joined {
-			return transfer.SeatResponse{}, actor.ErrStrangers
+			return transfer.SeatResponse{}, seating.ErrStrangers
 		}
 		create = &creation{Request: creator.Request{By: creator.Transfer, Settings: o.Settings, Public: true}, labels: o.Labels, request: o.ID}
 	}
@@ -31,7 +31,7 @@ func (w *World) reserveSeats(from wire.RoomID, o transfer.SeatRequest) (transfer
 	}
 	a, saved, err := target.actor.ReserveSeats(w.now, from, o)
 	target.endEvent()
-	if err == nil && !target.actor.IsDurable(saved) {
+	if err == nil && !target.actor.Commit().Durable(saved) {
 		w.t.Fatalf("the seats in %s never became durable", o.Room)
 	}
 	return a, err

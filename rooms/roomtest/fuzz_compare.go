@@ -77,7 +77,7 @@ func afterFailover(rt *Room, without, with []view) []change {
 	case len(direct) == 0:
 	case recovers:
 		return nil
-	case rt.actor.Ticks(): // Start may stop what moves
+	case rt.actor.Ticks().On: // Start may stop what moves
 		return slices.DeleteFunc(direct, func(c change) bool { return !c.decides() })
 	default:
 		return slices.DeleteFunc(direct, func(c change) bool { return !c.decides() && !c.overwrites() })
@@ -95,7 +95,7 @@ func afterOutage(rt *Room, without, with, early view) []change {
 	byAnyCrash := without.changesTo(early)
 	return slices.DeleteFunc(without.changesTo(with), func(c change) bool {
 		related := func(other change) bool { return within(c.field, other.field) || within(other.field, c.field) }
-		byTickTimes := rt.actor.Ticks() && !c.decides() && c.from.Kind() != reflect.Bool
+		byTickTimes := rt.actor.Ticks().On && !c.decides() && c.from.Kind() != reflect.Bool
 		return byTickTimes || c.isTime() || c.isRounding() || slices.ContainsFunc(byAnyCrash, related)
 	})
 }

@@ -76,7 +76,7 @@ func newEndings() endings {
 }
 
 func (c *checks) waking(rt *Room) {
-	for name, due := range rt.actor.Timers {
+	for name, due := range rt.actor.Timers().Each {
 		if due.After(rt.w.now) {
 			return
 		}
@@ -111,7 +111,7 @@ func (r *run) noteEndings() {
 			continue
 		}
 		e := ending{steps: slices.Clip(r.script), members: min(rt.Len(), 2)}
-		for name, due := range rt.actor.Timers {
+		for name, due := range rt.actor.Timers().Each {
 			e.wait, e.length = max(0, due.Sub(r.w.now)), r.lengthOf(pendingTimer{rt, name, due.UnixNano()})
 			id := timerID{timerOf(rt, name), bits.Len64(uint64(e.length / time.Second))}
 			e.work = r.work + int(e.wait.Seconds()*float64(perSecond))
@@ -121,7 +121,7 @@ func (r *run) noteEndings() {
 		}
 		// After more steps, a match is more likely to have begun.
 		known := r.endings.untimed[rt.kind.Name]
-		if rt.actor.Ticks() && !r.hurries && cmp.Or(known.members-e.members, len(known.steps)-len(e.steps)) < 0 {
+		if rt.actor.Ticks().On && !r.hurries && cmp.Or(known.members-e.members, len(known.steps)-len(e.steps)) < 0 {
 			r.endings.untimed[rt.kind.Name] = ending{steps: e.steps, members: e.members, wait: untimedWait}
 		}
 	}
@@ -130,7 +130,7 @@ func (r *run) noteEndings() {
 // secondCost returns the least work of a second in a script that hurries.
 func (r *run) secondCost() (work int) {
 	for _, rt := range r.w.rooms {
-		if rt.running() && rt.actor.Ticks() {
+		if rt.running() && rt.actor.Ticks().On {
 			work += rt.kind.TickRate + int(time.Second/sampleEvery)*r.checks.updateCost(rt)
 		}
 	}

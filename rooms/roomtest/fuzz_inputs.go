@@ -92,7 +92,7 @@ func (p *Player) rejection() *wire.Error {
 func (c *checks) checkUnchanged(id routeID, refusal *wire.Error) {
 	rt := c.handling.rt
 	after, _ := encodeState(rt.Handler()) // as in sending
-	for _, d := range withoutRefills(c.handling.before.changesTo(after), rt.actor.Now()) {
+	for _, d := range withoutRefills(c.handling.before.changesTo(after), rt.actor.API().Now()) {
 		if name := checkRefusal.in(id.kind, id.name(), d.field); !c.run.ignores(name) {
 			c.run.found(name, "%s refuses %s (%q), but has changed %s from %s to %s\nAn error undoes nothing: check first, and then change the state.",
 				rt.ID(), id.name(), refusal.Text, d.path, show(d.from), show(d.to))

@@ -79,7 +79,7 @@ func (r *run) noteOpening(rt *Room, id routeID, o opening) {
 
 // timeLeft returns the time until each of the room's timers expires, in ascending order.
 func (rt *Room) timeLeft() (all []time.Duration) {
-	for _, due := range rt.actor.Timers {
+	for _, due := range rt.actor.Timers().Each {
 		all = append(all, due.Sub(rt.w.now))
 	}
 	return all

@@ -19,8 +19,8 @@ func (r *run) checkResponses() {
 		if len(rt.kind.Tasks) > 0 && (len(r.Tasks) > 0 || rt.actor.Needs().Due) { // a task or its service may have it
 			return
 		}
-		open += rt.actor.MessageStatus().Outbox
-		for id, request := range rt.actor.Deferred {
+		open += rt.actor.Mail().Status().Outbox
+		for id, request := range rt.actor.Mail().Deferred {
 			if r.keeps(id) {
 				continue
 			}
@@ -39,7 +39,7 @@ func (r *run) checkResponses() {
 func (r *run) keeps(id rooms.ResponseID) bool {
 	word := regexp.MustCompile(`(^|[^a-z0-9])` + string(id) + `($|[^a-z0-9])|` + string(id) + `$`)
 	return slices.ContainsFunc(r.w.rooms, func(rt *Room) bool {
-		return slices.ContainsFunc(slices.Collect(maps.Keys(maps.Collect(rt.actor.Timers))), word.MatchString) ||
+		return slices.ContainsFunc(slices.Collect(maps.Keys(maps.Collect(rt.actor.Timers().Each))), word.MatchString) ||
 			hasText(reflect.ValueOf(rt.Handler()), word, map[any]bool{})
 	})
 }

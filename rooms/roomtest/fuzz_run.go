@@ -254,7 +254,7 @@ func (r *run) wait(s *step) {
 func (r *run) phase() (sum uint64) {
 	for i, rt := range r.w.rooms {
 		sum += maphash.Comparable(phaseSeed, i) * uint64(rt.Len())
-		for name := range rt.actor.Timers {
+		for name := range rt.actor.Timers().Each {
 			sum += maphash.String(phaseSeed, name) * uint64(i+1)
 		}
 	}

@@ -145,7 +145,7 @@ func (x *rusher) steps(yield func(step) bool) {
 	}
 	for wave := range maxWaves {
 		x.fill()
-		if wave == 0 || !x.rt.actor.Ticks() {
+		if wave == 0 || !x.rt.actor.Ticks().On {
 			x.awaitTimer()
 		}
 		x.sendAll()
@@ -158,7 +158,7 @@ func (x *rusher) steps(yield func(step) bool) {
 		}
 	}
 	x.awaitTicks(20) // for what the last players have left behind
-	if !x.rt.actor.Ticks() {
+	if !x.rt.actor.Ticks().On {
 		x.awaitTimer()
 	}
 }
@@ -252,7 +252,7 @@ func (x *rusher) awaitTimer() {
 	if ticks := left[0].Seconds() * float64(x.checks.secondCost(x.rt)); int(ticks) > max(scriptWork/2, (x.limit-x.work)/2) {
 		return
 	}
-	if x.rt.actor.Ticks() || x.rng.IntN(2) == 0 { // otherwise the players act before it
+	if x.rt.actor.Ticks().On || x.rng.IntN(2) == 0 { // otherwise the players act before it
 		x.take(step{action: "wait", wait: left[0]})
 	}
 }
@@ -309,7 +309,7 @@ func (x *rusher) leaveSome() {
 // awaitTicks lets n ticks pass, or a similar time in a room without ticks.
 func (x *rusher) awaitTicks(n int) {
 	tick := 50 * time.Millisecond
-	if x.rt.actor.Ticks() {
+	if x.rt.actor.Ticks().On {
 		_, tick = x.rt.actor.NextTick()
 	}
 	x.take(step{action: "wait", wait: time.Duration(n) * tick})

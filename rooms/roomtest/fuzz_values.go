@@ -83,7 +83,7 @@ func (r *run) knownIn(rt *Room) known {
 		}
 		budget = 100
 		k.collect(reflect.ValueOf(rt.kind.Constants), &budget)
-		rt.actor.Members(func(m rooms.Member) bool {
+		rt.actor.API().Members(func(m rooms.Member) bool {
 			k.collect(reflect.ValueOf(m.ID()), &budget)
 			return true
 		})

@@ -7,14 +7,14 @@ package roomtest
 func (rt *Room) storeEntries() {
 	rt.t.Helper()
 	for {
-		w, err := rt.actor.TakeWrite(true)
+		w, err := rt.actor.Encoder().TakeWrite(true)
 		if err != nil {
 			rt.t.Fatalf("%v", err)
 		}
 		if len(w.Entries) == 0 {
 			return
 		}
-		rt.actor.Appended(rt.w.now, rt.actor.Recorded())
+		rt.actor.Appended(rt.w.now, rt.actor.Commit().LastEntry())
 		rt.check()
 	}
 }
@@ -22,7 +22,7 @@ func (rt *Room) storeEntries() {
 // saveJournal saves a journaled room that is about to be lost.
 func (rt *Room) saveJournal() {
 	rt.t.Helper()
-	if rt.actor.Journaled() && !rt.unloaded && !rt.down {
+	if rt.actor.Commit().Journaling() && !rt.unloaded && !rt.down {
 		rt.save()
 	}
 }

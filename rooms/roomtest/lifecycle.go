@@ -11,6 +11,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
+	"github.com/limpet-games/limpet/rooms/internal/actor/panics"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -72,7 +73,7 @@ func (rt *Room) createWith(settings []byte) error {
 	rt.t.Helper()
 	rt.begin()
 	err := rt.startWith(settings)
-	_, panicked := errors.AsType[*actor.Panic](err)
+	_, panicked := errors.AsType[*panics.Error](err)
 	if refusal, ok := errors.AsType[*wire.Error](err); ok && !panicked {
 		return refusal
 	}
@@ -126,17 +127,17 @@ func (rt *Room) noteIdle() {
 	if rt.w.lone() {
 		return
 	}
-	if rt.wanted = rt.wanted || rt.actor.Admitted() || rt.actor.UsedByMessages(); rt.wanted {
-		rt.actor.Used()
+	if rt.wanted = rt.wanted || rt.actor.Roster().Out.Admitted() || rt.actor.Mail().UsesRoom(); rt.wanted {
+		rt.actor.Lifetime().Used()
 	}
 	_, closed := rt.Closed()
-	switch received := rt.actor.TakeReceived(); {
+	switch received := rt.actor.Lifetime().TakeReceived(); {
 	case closed || rt.actor.Needs().InUse:
 		rt.unloadAt = time.Time{}
 	case rt.unused && rt.actor.RejectedCreator() && rt.idle():
 		rt.unloadAt = rt.w.now
 	case received || rt.unloadAt.IsZero():
-		rt.unloadAt = rt.w.now.Add(rt.actor.EmptyAfter(rt.unused))
+		rt.unloadAt = rt.w.now.Add(rt.actor.Lifetime().EmptyAfter(rt.unused))
 	}
 	rt.actor.Rest(rt.w.now, rt.overdue())
 }
@@ -149,7 +150,7 @@ func (rt *Room) next() time.Time {
 	if rt.unloaded {
 		return cmp.Or(rt.actor.Needs().Alarm, rt.expiresAt)
 	}
-	if rt.actor.Rests() && !rt.idle() {
+	if rt.actor.Lifetime().Rests() && !rt.idle() {
 		return rt.actor.Next()
 	}
 	return earlier(rt.actor.Next(), rt.unloadAt)
@@ -167,7 +168,7 @@ func (rt *Room) wake() {
 	rt.shareIfOverdue()
 	switch {
 	case !rt.overdue() || !rt.idle():
-	case rt.expiring && rt.actor.Abandoned(math.MaxUint64), !rt.unused && rt.actor.EndsUnloaded():
+	case rt.expiring && rt.actor.Abandoned(math.MaxUint64), !rt.unused && rt.actor.Game().EndsUnloaded():
 		rt.actor.Expire(rt.w.now)
 		rt.endEvent()
 	default:
@@ -181,7 +182,7 @@ func (rt *Room) expiry() (at time.Time) {
 		return at
 	}
 	at = rt.w.now.Add(rt.kind.KeepFor)
-	for _, due := range rt.actor.Timers {
+	for _, due := range rt.actor.Timers().Each {
 		if due.After(at) {
 			at = due
 		}

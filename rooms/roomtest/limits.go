@@ -30,7 +30,7 @@ func (rt *Room) watchSize() {
 	rt.t.Helper()
 	rt.size.events++
 	if rt.size.events%rt.stride() == 0 {
-		rt.checkRestorable(rt.actor.CheckAliases)
+		rt.checkRestorable(rt.actor.Encoder().CheckAliases)
 	}
 	if rt.size.events >= max(measureEvery, rt.stride()) {
 		rt.measure()
@@ -60,8 +60,8 @@ func (rt *Room) measure() {
 		return
 	}
 	rt.size.events = 0
-	rt.checkRestorable(rt.actor.CheckEncoding)
-	rt.checkRestorable(rt.actor.CheckAliases)
+	rt.checkRestorable(rt.actor.Game().CheckEncoding)
+	rt.checkRestorable(rt.actor.Encoder().CheckAliases)
 	if state, ok := encodeState(rt.Handler()); ok {
 		rt.size.bytes = len(state.cbor)
 		rt.checkStorable(state.cbor, 0)
@@ -72,7 +72,7 @@ func (rt *Room) measure() {
 // checkCheckpoint checks the size of a checkpoint's body. As on a host, pending messages and tasks do not count.
 func (rt *Room) checkCheckpoint(body []byte) {
 	rt.t.Helper()
-	pending := rt.actor.MessageStatus().Bytes + rt.actor.MissedBytes()
+	pending := rt.actor.Mail().Status().Bytes + rt.actor.Ending().MissedBytes()
 	if rt.actor.WaitingTasks() > 0 {
 		pending += rooms.MaxTaskBytes
 	}

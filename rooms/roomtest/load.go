@@ -13,7 +13,8 @@ import (
 	"github.com/limpet-games/limpet/internal/base/state/document"
 	"github.com/limpet-games/limpet/internal/base/sys/textfile"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
+	"github.com/limpet-games/limpet/rooms/internal/actor/game"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -66,7 +67,7 @@ func LoadWorld(t T, file string, kinds ...rooms.Kind) *World {
 
 // export is a room in a file.
 type export struct {
-	actor.Export
+	game.Export
 	id   wire.RoomID
 	file string
 }
@@ -138,12 +139,12 @@ const howToExport = `write the file with "limpet data export KIND/ROOM", and add
 // nextExport reads an api.Exported.
 func nextExport(values *json.Decoder) (e export, err error) {
 	var in struct {
-		Room    string          `json:"room"`
-		Field   string          `json:"field"`
-		Version *uint32         `json:"state_version"`
-		Saved   time.Time       `json:"saved"`
-		Runtime actor.Runtime   `json:"runtime"` // missing before release 0.14
-		State   json.RawMessage `json:"state"`
+		Room    string             `json:"room"`
+		Field   string             `json:"field"`
+		Version *uint32            `json:"state_version"`
+		Saved   time.Time          `json:"saved"`
+		Runtime checkpoint.Runtime `json:"runtime"` // missing before release 0.14
+		State   json.RawMessage    `json:"state"`
 	}
 	switch err := values.Decode(&in); {
 	case errors.Is(err, io.EOF):

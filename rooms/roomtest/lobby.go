@@ -37,7 +37,7 @@ func (w *World) CreateAs(user, room string, settings, data any) (*Player, error)
 }
 
 // MaxMembers returns the room's number of seats; see [rooms.SetMaxMembers].
-func (rt *Room) MaxMembers() int { return rt.actor.MaxMembers() }
+func (rt *Room) MaxMembers() int { return rt.actor.Seating().MaxMembers() }
 
 // quickPlay adds a player to the oldest open room of a kind that accepts it, or to a
 // new room.

@@ -6,13 +6,14 @@ import (
 
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/actor/admit"
+	"github.com/limpet-games/limpet/rooms/internal/actor/panics"
 	"github.com/limpet-games/limpet/rooms/internal/actor/task"
 	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
 	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 )
 
-// outside implements actor.Outside for one instance of a room. Work that involves
+// outside implements part.Outside for one instance of a room. Work that involves
 // other rooms is scheduled in the world. Room.flush does the rest.
 type outside struct {
 	rt    *Room
@@ -27,7 +28,7 @@ func (rt *Room) dispatch() {
 		rt.outside = outside{rt: rt, actor: rt.actor}
 	}
 	rt.actor.Dispatch(rt.w.now, &rt.outside)
-	if rt.actor.UsedByMessages() || rt.Len() > 0 || rt.commands > 0 || len(rt.kind.Names) > 0 {
+	if rt.actor.Mail().UsesRoom() || rt.Len() > 0 || rt.commands > 0 || len(rt.kind.Names) > 0 {
 		rt.unused = false
 	}
 }
@@ -43,7 +44,7 @@ func (o *outside) Admit(app *admit.Application) {
 			return
 		}
 		data, err := app.Run(context.Background(), w.lookUp)
-		if _, panicked := errors.AsType[*actor.Panic](err); panicked {
+		if _, panicked := errors.AsType[*panics.Error](err); panicked {
 			rt.fail(err)
 		}
 		caller.Finish(w.now, actor.AdmitResult{Application: app, Data: data, Err: err})

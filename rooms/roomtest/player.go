@@ -245,7 +245,7 @@ func (p *Player) Connected() bool { return p.conn != nil }
 func (p *Player) ID() rooms.MemberID { return rooms.MemberID(p.id) }
 
 // Member returns the player as the handler sees it, or nil if it is not a member.
-func (p *Player) Member() rooms.Member { return p.rt.actor.Member(p.ID()) }
+func (p *Player) Member() rooms.Member { return p.rt.actor.API().Member(p.ID()) }
 
 // Ended returns how the membership ended ("left", "led", "kicked",
 // "grace_over", "room_closed" or "ended") and the reason. code is "" while the

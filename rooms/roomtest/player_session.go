@@ -159,7 +159,7 @@ func (p *Player) resend() {
 	p.rt.t.Helper()
 	n := p.resendFrom
 	p.resendFrom = 0
-	if p.conn != nil && p.rt.actor.Waits() {
+	if p.conn != nil && p.rt.actor.Outage().Waits() {
 		p.rt.actor.Ages(p.rt.w.now, p.conn, p.who(), p.ages)
 	}
 	for ; n <= p.sent && p.conn != nil; n++ {

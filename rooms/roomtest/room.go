@@ -39,7 +39,11 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/call"
 	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
+	"github.com/limpet-games/limpet/rooms/internal/actor/game"
+	"github.com/limpet-games/limpet/rooms/internal/actor/panics"
+	"github.com/limpet-games/limpet/rooms/internal/actor/poison"
 	"github.com/limpet-games/limpet/rooms/internal/kind/lint"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -87,8 +91,8 @@ type Room struct {
 	peers        map[wire.RoomID]*peerRoom // of a lone room
 	sentMessages []sentMessage             // to peers
 	stall        stall
-	unrestorable bool           // checkRestorable has failed the test
-	poisoned     []actor.Poison // calls that timed out
+	unrestorable bool        // checkRestorable has failed the test
+	poisoned     []poison.ID // calls that timed out
 }
 
 // New starts a room named "test" with its clock at 2030-01-01 00:00 UTC. The
@@ -125,13 +129,13 @@ func checkKind(t T, kind rooms.Kind, all ...rooms.Kind) rooms.Kind {
 	if err != nil {
 		t.Fatalf("%v", err)
 	}
-	if err := actor.Check(kind); err != nil {
+	if err := game.Check(kind); err != nil {
 		t.Fatalf("%v", err)
 	}
 	if err := lint.Refuse(checked, all, newWorld(t).now); err != nil {
 		t.Fatalf("%v", err)
 	}
-	for _, field := range actor.Exposed(checked) {
+	for _, field := range game.Exposed(checked) {
 		t.Logf("a shared field looks private: %s", field)
 	}
 	for _, text := range lint.Find(kind, all) {
@@ -199,7 +203,7 @@ func (rt *Room) startWith(settings []byte) error {
 	cfg.Kind.Routes = slices.Clone(rt.kind.Routes) // an instance runs one build, even if the test prepares the next
 	room, err := actor.Prepare(cfg, rt.w.now)
 	if err == nil {
-		rt.w.observer.restored(rt, room.Handler())
+		rt.w.observer.restored(rt, room.Game().Handler)
 		err = room.Begin(cfg.Epoch, rt.w.now)
 	}
 	if err == nil {
@@ -219,7 +223,7 @@ func (rt *Room) Now() time.Time { return rt.w.now }
 
 // Handler returns the room's current handler, for tests in the game's own
 // package. A crash or restart replaces it.
-func (rt *Room) Handler() rooms.Handler { return rt.actor.Handler() }
+func (rt *Room) Handler() rooms.Handler { return rt.actor.Game().Handler }
 
 // State returns the state of a room's current handler, which must be a *T; see [rooms.Stateful].
 func State[T any](rt *Room) *T {
@@ -236,7 +240,7 @@ func State[T any](rt *Room) *T {
 }
 
 // Len returns the number of members, including disconnected ones.
-func (rt *Room) Len() int { return rt.actor.Len() }
+func (rt *Room) Len() int { return rt.actor.Roster().Len() }
 
 // Players returns the room's members, including disconnected ones. An invariant of [Fuzz] can
 // check with them what each player sees.
@@ -263,10 +267,10 @@ func (rt *Room) Numbers() map[string]float64 {
 func (rt *Room) Open() bool { return rt.actor.Listing().Open }
 
 // Locked reports whether the room rejects new members.
-func (rt *Room) Locked() bool { return rt.actor.Locked() }
+func (rt *Room) Locked() bool { return rt.actor.Seating().Locked() }
 
 // Private reports whether the room is hidden from matchmaking and room lists.
-func (rt *Room) Private() bool { return rt.actor.Private() }
+func (rt *Room) Private() bool { return rt.actor.Seating().Private() }
 
 // Closed reports whether the room was closed, and returns the reason.
 func (rt *Room) Closed() (reason string, closed bool) {
@@ -297,15 +301,15 @@ func (rt *Room) Checkpoint() {
 
 func (rt *Room) save() {
 	rt.t.Helper()
-	rt.checkRestorable(rt.actor.CheckAliases)
-	body, cut, err := rt.actor.Encode()
+	rt.checkRestorable(rt.actor.Encoder().CheckAliases)
+	body, cut, err := rt.actor.Encoder().Encode()
 	if err != nil {
 		rt.t.Fatalf("%v", err)
 	}
-	if err := actor.CheckState(rt.kind, body); err != nil {
+	if err := game.CheckState(rt.kind, body); err != nil {
 		rt.t.Fatalf("checkpoint of kind %s: %v", rt.kind.Name, err)
 	}
-	if err := rt.actor.CheckOlder(); err != nil {
+	if err := rt.actor.Game().CheckOlder(); err != nil {
 		rt.t.Fatalf("checkpoint of kind %s in the previous state version: %v", rt.kind.Name, err)
 	}
 	rt.checkCheckpoint(body)
@@ -333,7 +337,7 @@ func (rt *Room) flush() {
 	for ran := 0; ; {
 		rt.check()
 		rt.applyStall()
-		if rt.actor.Journaled() { // calls the functions of Durable, which no checkpoint can contain
+		if rt.actor.Commit().Journaling() { // calls the functions of Durable, which no checkpoint can contain
 			rt.actor.Flush(rt.w.now)
 		}
 		if rt.actor.Urgent() {
@@ -363,10 +367,10 @@ func (rt *Room) flush() {
 // check fails the test if the handler panicked or sent an oversized message.
 func (rt *Room) check() {
 	rt.t.Helper()
-	if err := rt.actor.Failure(); err != nil && err != actor.ErrCallTimeout {
+	if err := rt.actor.Failure(); err != nil && err != call.ErrTimeout {
 		rt.fail(err)
 	}
-	if n := rt.actor.Oversize(); n > 0 {
+	if n := rt.actor.Roster().Out.Oversize(); n > 0 {
 		rt.t.Fatalf("the room sent a message of more than %d bytes, which a host would drop", wire.MaxPayload)
 	}
 }
@@ -374,7 +378,7 @@ func (rt *Room) check() {
 // fail fails the test with err, and prints the stack if it is a panic.
 func (rt *Room) fail(err error) {
 	rt.t.Helper()
-	var p *actor.Panic
+	var p *panics.Error
 	if errors.As(err, &p) {
 		rt.t.Fatalf("%v\n%s", err, p.Stack)
 	}

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/game"
 	"github.com/limpet-games/limpet/rooms/roomtest"
 )
 
@@ -155,7 +155,7 @@ func TestInvalidRoutesStopTheHost(t *testing.T) {
 	} {
 		_, err := kind.Checked()
 		if err == nil {
-			err = actor.Check(kind)
+			err = game.Check(kind)
 		}
 		if !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %s", err, want)

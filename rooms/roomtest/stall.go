@@ -4,13 +4,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/call"
 )
 
 // callTimeout is how long a host waits for a call of the handler.
 const callTimeout = time.Second
 
-// stall simulates slow calls of the handler. It implements actor.Calls.
+// stall simulates slow calls of the handler. It implements call.Watcher.
 type stall struct {
 	next    time.Duration // duration of the next call
 	current time.Duration // duration of the current call
@@ -39,7 +39,7 @@ func (s *stall) End() bool {
 }
 
 // Returned does nothing: a test sees errors as a member does.
-func (*stall) Returned(actor.Handler, string, error) {}
+func (*stall) Returned(call.Handler, string, error) {}
 
 // Stall makes the next call of the handler take d of virtual time. That call is
 // the next input, or the next tick if no input comes first. Ticks and timers
@@ -63,10 +63,10 @@ func (rt *Room) applyStall() {
 	rt.t.Helper()
 	rt.w.now = rt.w.now.Add(rt.stall.late)
 	rt.stall.late = 0
-	if rt.actor.Failure() != actor.ErrCallTimeout {
+	if rt.actor.Failure() != call.ErrTimeout {
 		return
 	}
-	if p, blamed := rt.actor.Poisoned(); blamed {
+	if p, blamed := rt.actor.Calls().Poisoned(); blamed {
 		rt.poisoned = append(rt.poisoned, p)
 	}
 	rt.restore()

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
+	"github.com/limpet-games/limpet/rooms/internal/actor/seating"
 	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -41,7 +41,7 @@ func (rt *Room) findTarget(q transfer.TargetRequest) (wire.RoomID, error) {
 		return q.Room, rt.playTarget(q)
 	}
 	if w.kinds[q.Room.Kind()].PerUser && !q.ForOwner() {
-		return "", actor.ErrStrangers
+		return "", seating.ErrStrangers
 	}
 	if q.Find {
 		if found := w.findOpen(q); found != nil {

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
+	"github.com/limpet-games/limpet/rooms/internal/actor/seating"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -165,7 +165,7 @@ func (w *World) join(room, user string, data, claims any) (*Player, error) {
 // rejects the player.
 func (w *World) enter(id wire.RoomID, create *creation, user string, data, claims any) (*Player, error) {
 	w.t.Helper()
-	if e := actor.CheckOwner(w.kinds[id.Kind()].PerUser, id, user); e != nil {
+	if e := seating.CheckOwner(w.kinds[id.Kind()].PerUser, id, user); e != nil {
 		return nil, e
 	}
 	before := len(w.rooms)

@@ -5,6 +5,9 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
+	"github.com/limpet-games/limpet/rooms/internal/actor/journal"
+	"github.com/limpet-games/limpet/rooms/internal/save/codec"
 )
 
 // waker is the smallest handler that may have alarms.
@@ -34,35 +37,35 @@ func TestAlarmsInCheckpointsAndJournals(t *testing.T) {
 	must(err)
 	format := func() (int, []byte) {
 		t.Helper()
-		body, cut, err := r.Encode()
+		body, cut, err := r.Encoder().Encode()
 		must(err)
 		r.Saved(now, cut)
-		var s saved
-		must(decMode.Unmarshal(body, &s))
+		var s checkpoint.Body
+		must(codec.Decoding.Unmarshal(body, &s))
 		return s.Format, body
 	}
-	r.SetTimer("early", time.Minute)
-	if _, entries := r.Entries(); hasEntry(entries, EntryAlarm) {
+	r.API().SetTimer("early", time.Minute)
+	if _, entries := r.Entries(); journal.Has(entries, journal.Alarm) {
 		t.Error("a journal without alarms is marked")
 	}
-	must(r.SetAlarm("late", due))
-	if _, entries := r.Entries(); !hasEntry(entries, EntryAlarm) {
+	must(r.api.SetAlarm("late", due))
+	if _, entries := r.Entries(); !journal.Has(entries, journal.Alarm) {
 		t.Error("older builds would replay the journal and drop its alarm")
 	}
 	n, body := format()
 	summary, err := InspectCheckpoint(body)
-	if must(err); n != extendedFormat || !summary.Alarm.Equal(due) || summary.Unfinished {
+	if must(err); n != checkpoint.ExtendedFormat || !summary.Alarm.Equal(due) || summary.Unfinished {
 		t.Errorf("a checkpoint with an alarm has format %d and the summary %+v", n, summary)
 	}
 
-	r.record(Entry{Kind: EntryClock}) // the event in which the handler stops it
-	r.StopTimer("late")
+	r.env.Record(journal.Entry{Kind: journal.Clock}) // the event in which the handler stops it
+	r.API().StopTimer("late")
 	if !r.Needs().Alarm.IsZero() || !r.Needs().StoredAlarm.Equal(due) {
 		t.Errorf("before the removal is durable, the next alarm is %v, and %v in the store", r.Needs().Alarm, r.Needs().StoredAlarm)
 	}
 	cfg.MigrationState, err = r.Pack(now)
 	must(err)
-	if n, cfg.Saved = format(); n != checkpointFormat || !r.Needs().StoredAlarm.IsZero() {
+	if n, cfg.Saved = format(); n != checkpoint.BaseFormat || !r.Needs().StoredAlarm.IsZero() {
 		t.Errorf("without alarms, the format is %d, and the next stored alarm %v", n, r.Needs().StoredAlarm)
 	}
 	cfg.Epoch++

@@ -65,15 +65,15 @@ func TestRefusals(t *testing.T) {
 			tc.change(&a)
 			st.Attach(st.now, st.a, a)
 			st.want(st.a, tc.want)
-			if st.Len() != 1 || len(st.a.took()) > 0 {
-				t.Errorf("%d members", st.Len())
+			if st.Roster().Len() != 1 || len(st.a.took()) > 0 {
+				t.Errorf("%d members", st.Roster().Len())
 			}
 		})
 	}
 	st.joins(st.a, 2)
 	st.attach(st.a, 3, 1, peer.WhyJoin, wire.Position{})
 	st.want(st.a, "refused:3.1:room_full:no open seat")
-	st.SetLocked(true)
+	st.API().SetLocked(true)
 	st.attach(st.a, 3, 1, peer.WhyJoin, wire.Position{})
 	st.want(st.a, "refused:3.1:room_locked:the room is locked")
 	// It had its seat before the room was restored, locked and filled.
@@ -85,15 +85,15 @@ func TestJoinIsIdempotent(t *testing.T) {
 	s := &script{}
 	st := open(t, s, nil)
 	st.joins(st.a, 1)
-	st.All().Send([]byte("x"))
+	st.API().All().Send([]byte("x"))
 	st.want(st.a, "all=1:x")
 	st.attach(st.b, 1, 1, peer.WhyJoin, wire.Position{})
 	st.want(st.a, "left:1.1:replaced:"+peer.ReplacedByItself)
-	st.resendMissed()
+	st.members.Out.ResendMissed()
 	st.want(st.b, "joined:1.1@0#0(0,0)[0..0] all=1:x")
 	st.called("")
-	if st.Len() != 1 || st.Connected() != 1 {
-		t.Errorf("%d members, %d connected", st.Len(), st.Connected())
+	if st.Roster().Len() != 1 || st.Roster().Connected() != 1 {
+		t.Errorf("%d members, %d connected", st.Roster().Len(), st.Roster().Connected())
 	}
 }
 
@@ -112,7 +112,7 @@ func TestRetriedJoinGetsWhatTheFirstWasSent(t *testing.T) {
 			st := open(t, s, func(cfg *Config) { cfg.Kind.ResumeMessages = c.window })
 			st.joins(st.a, 1)
 			st.attach(st.b, 1, 1, peer.WhyJoin, wire.Position{})
-			st.resendMissed()
+			st.members.Out.ResendMissed()
 			st.want(st.b, c.want)
 		})
 	}
@@ -165,11 +165,11 @@ func TestResume(t *testing.T) {
 	w := peer.Who{Handle: 1, Member: 1, Generation: 1}
 	st.Detach(st.now, st.a, w)
 	st.called("dropped:1")
-	one, two := st.Member(1), st.Member(2)
-	st.All().Send([]byte("p"))
-	st.Only(two).Send([]byte("q"))
-	st.Only(one).Send([]byte("r"))
-	st.AllBut(one).Send([]byte("s"))
+	one, two := st.API().Member(1), st.API().Member(2)
+	st.API().All().Send([]byte("p"))
+	st.API().Only(two).Send([]byte("q"))
+	st.API().Only(one).Send([]byte("r"))
+	st.API().AllBut(one).Send([]byte("s"))
 	st.a.took()
 
 	st.attach(st.b, 1, 1, peer.WhyResume, wire.Position{Epoch: 5})
@@ -181,7 +181,7 @@ func TestResume(t *testing.T) {
 	st.want(st.a, "resumed:1.3@1#1(0,0)[0..0] only+1=3:r")
 	st.called("")
 
-	st.All().Send([]byte("t"))
+	st.API().All().Send([]byte("t"))
 	st.a.took()
 	st.attach(st.b, 1, 3, peer.WhyResume, wire.Position{Epoch: 5})
 	st.want(st.b, "gap:1.4@5#3(0,0)[1..5]")
@@ -195,14 +195,14 @@ func TestResume(t *testing.T) {
 func TestBehind(t *testing.T) {
 	st := open(t, &script{}, nil)
 	st.joins(st.a, 1, 2)
-	one := st.Member(1)
-	st.Only(one).Send([]byte("p"))
+	one := st.API().Member(1)
+	st.API().Only(one).Send([]byte("p"))
 	st.a.took()
 	st.attach(st.a, 1, 1, peer.WhyBehind, wire.Position{Epoch: 5, Seq: 1})
 	st.want(st.a, "gap:1.1@1#1(0,0)[0..0]")
 	st.called("sync:1")
-	st.All().Send([]byte("q"))
-	st.Only(one).Send([]byte("r"))
+	st.API().All().Send([]byte("q"))
+	st.API().Only(one).Send([]byte("r"))
 	st.a.took()
 	st.attach(st.a, 1, 1, peer.WhyBehind, wire.Position{Epoch: 5, Seq: 1})
 	st.want(st.a, "gap:1.1@3#3(0,0)[2..3]")
@@ -252,7 +252,7 @@ func TestGenerations(t *testing.T) {
 func TestComingFromNowhereIsAGap(t *testing.T) {
 	st := open(t, &script{}, nil)
 	st.joins(st.a, 1)
-	st.All().Send([]byte("one"))
+	st.API().All().Send([]byte("one"))
 	st.attach(st.b, 1, 1, peer.WhyResume, wire.Position{})
 	st.want(st.b, "gap:1.2@1#1(0,0)[0..0]")
 }
@@ -261,7 +261,7 @@ func TestOtherInstanceNumbersAnew(t *testing.T) {
 	st := open(t, &script{}, nil)
 	st.joins(st.a, 1)
 	st.input(st.a, 1, 1, 1, "x")
-	_, cut, _ := st.Encode()
+	_, cut, _ := st.Encoder().Encode()
 	a := peer.Attach{Member: 1, Generation: 1, Why: peer.WhyResume, Incarnation: 3, At: wire.Position{Epoch: 5}}
 	a.Instance[0] = 77
 	st.Attach(st.now, st.b, a)
@@ -278,16 +278,16 @@ func TestRestoredRoom(t *testing.T) {
 	st := open(t, s, nil)
 	st.joins(st.a, 1, 2)
 	st.input(st.a, 1, 1, 1, "x")
-	st.All().Send([]byte("kept"))
+	st.API().All().Send([]byte("kept"))
 	body := st.saves()
 	st.input(st.a, 1, 1, 2, "undone")
-	st.All().Send([]byte("undone"))
-	st.All().Send([]byte("undone"))
+	st.API().All().Send([]byte("undone"))
+	st.API().All().Send([]byte("undone"))
 	st.now = st.now.Add(10 * time.Second)
 
 	next := st.again(body, &script{}, func(c *Config) { c.Age = 10 * time.Second })
-	if next.Len() != 2 || next.Connected() != 0 {
-		t.Fatalf("%d members, %d connected", next.Len(), next.Connected())
+	if next.Roster().Len() != 2 || next.Roster().Connected() != 0 {
+		t.Fatalf("%d members, %d connected", next.Roster().Len(), next.Roster().Connected())
 	}
 	next.attach(next.a, 1, 1, peer.WhyReattach, wire.Position{Epoch: 5, Seq: 3})
 	next.want(next.a, "rewound:1.1@1#1(1,1)[2..3]")
@@ -307,9 +307,9 @@ func TestRestoredRoom(t *testing.T) {
 func TestRestoredFromItsEndNobodyIsRewound(t *testing.T) {
 	st := open(t, &script{}, nil)
 	st.joins(st.a, 1, 2, 3)
-	st.All().Send([]byte("one"))
+	st.API().All().Send([]byte("one"))
 	before := st.saves()
-	st.All().Send([]byte("two"))
+	st.API().All().Send([]byte("two"))
 	st.Stop(st.now)
 	next := st.again(st.saves(), &script{}, nil)
 	next.attach(next.a, 1, 1, peer.WhyReattach, wire.Position{Epoch: 5, Seq: 2})
@@ -421,7 +421,7 @@ func TestTokenOfALostInstanceIsRefusedAfterATakeover(t *testing.T) {
 		return st.b.took()
 	}
 	newTab(1, 2)
-	newTab(st.members[1].gen, 3)
+	newTab(st.members.Get(1).Gen, 3)
 	if got := newTab(2, 4); !strings.HasPrefix(got, "refused:") {
 		t.Errorf("a token that the lost instance has issued got %s, want a refusal", got)
 	}
@@ -432,13 +432,13 @@ func TestTakeoverInTransitSkipsNoGenerations(t *testing.T) {
 	st := open(t, &script{}, nil)
 	st.joins(st.a, 1)
 	st = st.again(st.saves(), &script{}, nil)
-	if err := st.Transfer(match, []rooms.Member{st.members[1]}); err != nil {
+	if err := st.api.Transfer(match, []rooms.Member{st.members.Get(1)}); err != nil {
 		t.Fatal(err)
 	}
 	st.Attach(st.now, st.b, peer.Attach{
 		Handle: st.b.handle, Member: 1, Generation: 1, Why: peer.WhyResume, Incarnation: st.cfg.Incarnation, Instance: wire.Instance{2},
 	})
-	if m := st.members[1]; !m.InTransit() || m.gen != 2 {
-		t.Errorf("member has generation %d, and got %s", m.gen, st.b.took())
+	if m := st.members.Get(1); !m.InTransit() || m.Gen != 2 {
+		t.Errorf("member has generation %d, and got %s", m.Gen, st.b.took())
 	}
 }

@@ -9,7 +9,10 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
+	"github.com/limpet-games/limpet/rooms/internal/actor/poison"
 	"github.com/limpet-games/limpet/rooms/internal/actor/task"
+	"github.com/limpet-games/limpet/rooms/internal/save/codec"
 	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -21,16 +24,16 @@ func full(t testing.TB) *stage {
 	st := open(t, s, nil)
 	st.joins(st.a, 1, 2, 3, 4)
 	st.input(st.a, 1, 1, 1, "x")
-	st.All().Send([]byte("x"))
-	st.Member(2).Send([]byte("y"))
-	st.Kick(st.Member(3), "bye")
+	st.API().All().Send([]byte("x"))
+	st.API().Member(2).Send([]byte("y"))
+	st.API().Kick(st.API().Member(3), "bye")
 	st.Leave(st.now, st.a, peer.Who{Member: 4, Generation: 1}, 1)
-	st.SetTimer("t", time.Hour)
-	st.SetLabels(map[string]string{"map": "reef"})
-	st.SetLocked(true)
-	st.SetPrivate(true)
-	st.Rand().Uint64()
-	st.addPoison(Poison{1, wire.Instance{1}, 9})
+	st.API().SetTimer("t", time.Hour)
+	st.API().SetLabels(map[string]string{"map": "reef"})
+	st.API().SetLocked(true)
+	st.API().SetPrivate(true)
+	st.API().Rand().Uint64()
+	st.calls.Poison.Add(poison.ID{1, wire.Instance{1}, 9})
 	return st
 }
 
@@ -43,25 +46,25 @@ func TestCheckpointHoldsEverything(t *testing.T) {
 	if s.book.Text != "text" || len(s.book.Map) != 2 || s.book.Map["b"] != 2 {
 		t.Errorf("state is %+v", s.book)
 	}
-	if a, b := st.Rand().Uint64(), next.Rand().Uint64(); a != b {
+	if a, b := st.API().Rand().Uint64(), next.API().Rand().Uint64(); a != b {
 		t.Errorf("the random source went from %d to %d", a, b)
 	}
-	if l := next.Listing(); l.Labels["map"] != "reef" || l.Open || l.Members != 2 || !next.private {
+	if l := next.Listing(); l.Labels["map"] != "reef" || l.Open || l.Members != 2 || !next.seating.Private() {
 		t.Errorf("listing %+v", l)
 	}
 	for id, want := range map[wire.MemberID]uint64{1: 1, 2: 2} {
-		if got := next.members[id].count(); got != want {
+		if got := next.members.Get(id).Count(); got != want {
 			t.Errorf("member %d has a count of %d, want %d", id, got, want)
 		}
 	}
 	next.cfg.Epoch = st.cfg.Epoch
-	next.Room.cfg.Epoch = st.cfg.Epoch
-	next.source.UnmarshalBinary(st.contents().Rand)
-	again, _, err := next.Encode()
+	next.env.Epoch = st.cfg.Epoch
+	next.env.Source.UnmarshalBinary(st.contents().Rand)
+	again, _, err := next.Encoder().Encode()
 	if err != nil {
 		t.Fatal(err)
 	}
-	if last, _, _ := st.Encode(); !bytes.Equal(again, last) {
+	if last, _, _ := st.Encoder().Encode(); !bytes.Equal(again, last) {
 		t.Errorf("the second checkpoint differs from the first:\n%x\n%x", last, again)
 	}
 }
@@ -69,11 +72,11 @@ func TestCheckpointHoldsEverything(t *testing.T) {
 func TestRandomSourceGoesOn(t *testing.T) {
 	st := open(t, &script{}, nil)
 	want := rand.New(rand.NewPCG(1, 0x6c696d706574))
-	if a, b := st.Rand().Uint64(), want.Uint64(); a != b {
+	if a, b := st.API().Rand().Uint64(), want.Uint64(); a != b {
 		t.Errorf("seed 1 gives %d, want %d", a, b)
 	}
 	next := st.again(st.saves(), &script{}, func(c *Config) { c.Seed = 99 })
-	if a, b := next.Rand().Uint64(), want.Uint64(); a != b {
+	if a, b := next.API().Rand().Uint64(), want.Uint64(); a != b {
 		t.Errorf("the restored source gives %d, want %d", a, b)
 	}
 }
@@ -84,23 +87,23 @@ func TestDirty(t *testing.T) {
 	for name, do := range map[string]func(){
 		"start":    func() {},
 		"join":     func() { st.attach(st.a, 1, 1, peer.WhyJoin, wire.Position{}) },
-		"input":    func() { st.input(st.a, 1, 1, st.members[1].applied+1, "x") },
-		"skip":     func() { n := st.members[1].applied + 1; st.Skip(st.now, st.a, who, n, n) },
-		"message":  func() { st.All().Send(nil) },
-		"timer":    func() { st.SetTimer("t", time.Hour) },
-		"no timer": func() { st.StopTimer("t") },
-		"labels":   func() { st.SetLabels(map[string]string{"n": time.Now().String()}) },
+		"input":    func() { st.input(st.a, 1, 1, st.members.Get(1).Applied+1, "x") },
+		"skip":     func() { n := st.members.Get(1).Applied + 1; st.Skip(st.now, st.a, who, n, n) },
+		"message":  func() { st.API().All().Send(nil) },
+		"timer":    func() { st.API().SetTimer("t", time.Hour) },
+		"no timer": func() { st.API().StopTimer("t") },
+		"labels":   func() { st.API().SetLabels(map[string]string{"n": time.Now().String()}) },
 	} {
-		if name != "join" && name != "start" && st.members[1] == nil {
+		if name != "join" && name != "start" && st.members.Get(1) == nil {
 			st.attach(st.a, 1, 1, peer.WhyJoin, wire.Position{})
 		}
 		if name == "no timer" {
-			st.SetTimer("t", time.Hour)
+			st.API().SetTimer("t", time.Hour)
 		}
 		if name == "timer" {
-			st.StopTimer("t")
+			st.API().StopTimer("t")
 		}
-		if name != "start" && (name != "join" || st.members[1] == nil) {
+		if name != "start" && (name != "join" || st.members.Get(1) == nil) {
 			st.saves()
 			if st.Dirty() {
 				t.Errorf("dirty right after a checkpoint")
@@ -123,10 +126,10 @@ func TestDirty(t *testing.T) {
 }
 
 func TestBadCheckpoints(t *testing.T) {
-	change := func(f func(s *saved)) []byte {
+	change := func(f func(s *checkpoint.Body)) []byte {
 		s := full(t).contents()
 		f(s)
-		b, err := encMode.Marshal(s)
+		b, err := codec.Encoding.Marshal(s)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -136,21 +139,24 @@ func TestBadCheckpoints(t *testing.T) {
 		body []byte
 		want string
 	}{
-		"empty":           {[]byte{}, "EOF"},
-		"garbage":         {[]byte("not CBOR at all"), "cbor"},
-		"format":          {change(func(s *saved) { s.Format = 4 }), "format 4: this build reads 1 to 3"},
-		"random source":   {change(func(s *saved) { s.Rand = nil }), "invalid PCG"},
-		"member twice":    {change(func(s *saved) { s.Members[1].ID = s.Members[0].ID }), "member 1: invalid id, or listed twice"},
-		"member 0":        {change(func(s *saved) { s.Members[1].ID = 0 }), "member 0"},
-		"instance":        {change(func(s *saved) { s.Members[0].Instance = []byte("short") }), "instance of 5 bytes"},
-		"counter":         {change(func(s *saved) { s.Members[0].Applied = 1 << 60 }), "out of range"},
-		"sequence":        {change(func(s *saved) { s.Seq = 1 << 62 }), "out of range"},
-		"user":            {change(func(s *saved) { s.Members[0].User = strings.Repeat("x", 129) }), "name of 129 bytes"},
-		"labels":          {change(func(s *saved) { s.Labels["x"] = strings.Repeat("x", 65) }), "at most 64 bytes"},
-		"timers":          {change(func(s *saved) { s.Timers = make([]timer, rooms.MaxTimers+1) }), "257 timers"},
-		"tasks":           {change(func(s *saved) { s.Tasks = &task.List{Last: 1}; s.Tasks.Waiting = append(s.Tasks.Waiting, nil) }), "task's number is out of range"},
-		"poison":          {change(func(s *saved) { s.Poison[0].Instance = nil }), "poisoned input of member 1"},
-		"handler's state": {change(func(s *saved) { s.State = []byte{0x18, 0x2a} }), "increase StateVersion and implement Upgrade): cbor: cannot unmarshal"},
+		"empty":         {[]byte{}, "EOF"},
+		"garbage":       {[]byte("not CBOR at all"), "cbor"},
+		"format":        {change(func(s *checkpoint.Body) { s.Format = 4 }), "format 4: this build reads 1 to 3"},
+		"random source": {change(func(s *checkpoint.Body) { s.Rand = nil }), "invalid PCG"},
+		"member twice":  {change(func(s *checkpoint.Body) { s.Members[1].ID = s.Members[0].ID }), "member 1: invalid id, or listed twice"},
+		"member 0":      {change(func(s *checkpoint.Body) { s.Members[1].ID = 0 }), "member 0"},
+		"instance":      {change(func(s *checkpoint.Body) { s.Members[0].Instance = []byte("short") }), "instance of 5 bytes"},
+		"counter":       {change(func(s *checkpoint.Body) { s.Members[0].Applied = 1 << 60 }), "out of range"},
+		"sequence":      {change(func(s *checkpoint.Body) { s.Seq = 1 << 62 }), "out of range"},
+		"user":          {change(func(s *checkpoint.Body) { s.Members[0].User = strings.Repeat("x", 129) }), "name of 129 bytes"},
+		"labels":        {change(func(s *checkpoint.Body) { s.Labels["x"] = strings.Repeat("x", 65) }), "at most 64 bytes"},
+		"timers":        {change(func(s *checkpoint.Body) { s.Timers = make([]checkpoint.Timer, rooms.MaxTimers+1) }), "257 timers"},
+		"tasks": {change(func(s *checkpoint.Body) {
+			s.Tasks = &task.List{Last: 1}
+			s.Tasks.Waiting = append(s.Tasks.Waiting, nil)
+		}), "task's number is out of range"},
+		"poison":          {change(func(s *checkpoint.Body) { s.Poison[0].Instance = nil }), "poisoned input of member 1"},
+		"handler's state": {change(func(s *checkpoint.Body) { s.State = []byte{0x18, 0x2a} }), "increase StateVersion and implement Upgrade): cbor: cannot unmarshal"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			cfg := open(t, &script{}, nil).cfg
@@ -207,7 +213,7 @@ func TestStartAloneIsNoChange(t *testing.T) {
 	if r := begun(nil, func(r rooms.Room) { r.SetLabels(map[string]string{"a": "b"}) }); !r.Changed() {
 		t.Error("labels that the start set are no change")
 	}
-	body, _, err := r.Encode()
+	body, _, err := r.Encoder().Encode()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -233,7 +239,7 @@ func TestPanicsOfStateAreErrors(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := r.Encode(); err == nil || !strings.Contains(err.Error(), "boom") {
+	if _, _, err := r.Encoder().Encode(); err == nil || !strings.Contains(err.Error(), "boom") {
 		t.Errorf("encode: %v", err)
 	}
 	if r.Failure() != nil || !r.Dirty() {
@@ -241,7 +247,7 @@ func TestPanicsOfStateAreErrors(t *testing.T) {
 	}
 	s := r.contents()
 	s.State = []byte{0x41, 0}
-	if cfg.Saved, err = encMode.Marshal(s); err != nil {
+	if cfg.Saved, err = codec.Encoding.Marshal(s); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := newRouted(cfg, start); err == nil || !strings.Contains(err.Error(), "boom") {
@@ -253,7 +259,7 @@ func TestPanicsOfStateAreErrors(t *testing.T) {
 // an error.
 func FuzzRestore(f *testing.F) {
 	st := full(f)
-	body, _, err := st.Encode()
+	body, _, err := st.Encoder().Encode()
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -271,7 +277,7 @@ func FuzzRestore(f *testing.F) {
 		if err != nil {
 			return
 		}
-		a, _, err := r.Encode()
+		a, _, err := r.Encoder().Encode()
 		if err != nil {
 			t.Fatalf("a restored room can't be saved: %v", err)
 		}
@@ -280,15 +286,15 @@ func FuzzRestore(f *testing.F) {
 		if err != nil {
 			t.Fatalf("a checkpoint of a restored room does not load: %v", err)
 		}
-		if b, _, _ := again.Encode(); !bytes.Equal(a, b) {
+		if b, _, _ := again.Encoder().Encode(); !bytes.Equal(a, b) {
 			t.Fatalf("checkpoints differ:\n%x\n%x", a, b)
 		}
 		p := &fakePort{handle: 1}
-		for m := range r.Members {
-			at := peer.Attach{Member: wire.MemberID(m.ID()), Generation: r.members[wire.MemberID(m.ID())].gen, Why: peer.WhyResume, Incarnation: 3}
+		for m := range r.API().Members {
+			at := peer.Attach{Member: wire.MemberID(m.ID()), Generation: r.members.Get(wire.MemberID(m.ID())).Gen, Why: peer.WhyResume, Incarnation: 3}
 			r.Attach(start, p, at)
 		}
-		r.All().Send([]byte("x"))
+		r.API().All().Send([]byte("x"))
 		r.Tick(start.Add(time.Hour))
 		r.Flush(start.Add(time.Hour))
 		if err := r.Failure(); err != nil {
@@ -297,10 +303,10 @@ func FuzzRestore(f *testing.F) {
 	})
 }
 
-func (r *Room) contents() *saved {
-	s := new(saved)
-	r.fill(s)
-	if err := decMode.Unmarshal(r.appendMembers(nil), &s.Members); err != nil {
+func (r *Room) contents() *checkpoint.Body {
+	s := new(checkpoint.Body)
+	link{r}.Fill(s)
+	if err := codec.Decoding.Unmarshal(r.members.AppendMembers(nil), &s.Members); err != nil {
 		panic(err)
 	}
 	return s

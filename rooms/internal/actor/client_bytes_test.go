@@ -22,7 +22,7 @@ func TestClientBytesCountsEachRecipient(t *testing.T) {
 		{peer.ToSpectators, nil, 0},
 	} {
 		body := append(peer.AppendOutputHead(nil, 1, 1, c.to, c.listed), make([]byte, 100)...)
-		if got := st.ClientBytes(st.a, peer.KindOutput, body); got != c.want {
+		if got := st.Roster().Out.ClientBytes(st.a, peer.KindOutput, body); got != c.want {
 			t.Errorf("audience %v with %v: %d bytes, want %d", c.to, c.listed, got, c.want)
 		}
 	}

@@ -56,9 +56,9 @@ func TestLengthsOfTimeDoNotHangOnTheWallClock(t *testing.T) {
 				t.Fatal(err)
 			}
 			st.now = m.now()
-			began := st.Now()
+			began := st.API().Now()
 			st.joins(st.a, 1)
-			st.SetTimer("end", 5*time.Second)
+			st.API().SetTimer("end", 5*time.Second)
 			st.Detach(m.now(), st.a, peer.Who{Handle: 1, Member: 1, Generation: 1})
 			s.calls = nil
 			last, took := began, map[string]time.Duration{}
@@ -74,10 +74,10 @@ func TestLengthsOfTimeDoNotHangOnTheWallClock(t *testing.T) {
 						took[call] = m.up
 					}
 				}
-				if st.Now().Before(last) {
-					t.Fatalf("after %v the room's time fell by %v", m.up, last.Sub(st.Now()))
+				if st.API().Now().Before(last) {
+					t.Fatalf("after %v the room's time fell by %v", m.up, last.Sub(st.API().Now()))
 				}
-				last = st.Now()
+				last = st.API().Now()
 				if next := st.Next().Sub(m.now()); next <= 0 || next > time.Second {
 					t.Fatalf("after %v the next tick is due in %v", m.up, next)
 				}
@@ -85,8 +85,8 @@ func TestLengthsOfTimeDoNotHangOnTheWallClock(t *testing.T) {
 			if d := last.Sub(began); d != 12*time.Second {
 				t.Errorf("12 s took %v in the room", d)
 			}
-			if n := st.TicksRun(); n != 12 || st.TicksSkipped() > 0 {
-				t.Errorf("%d ticks ran and %d were left out in 12 s", n, st.TicksSkipped())
+			if n := st.Ticks().Ran(); n != 12 || st.Ticks().Skipped() > 0 {
+				t.Errorf("%d ticks ran and %d were left out in 12 s", n, st.Ticks().Skipped())
 			}
 			if d := took["timer:end"]; d < 5*time.Second || d > 6*time.Second {
 				t.Errorf("a timer of 5 s took %v", d)
@@ -105,16 +105,16 @@ func TestMachineSlept(t *testing.T) {
 		c.Kind.TickRate, c.Kind.Grace = 1, 10*time.Second
 	})
 	st.joins(st.a, 1)
-	st.SetTimer("night", time.Hour)
+	st.API().SetTimer("night", time.Hour)
 	st.Detach(st.now, st.a, peer.Who{Handle: 1, Member: 1, Generation: 1})
 	st.sleep(2 * time.Second)
 	s.calls = nil
-	began := st.Now()
+	began := st.API().Now()
 	st.Slept(st.now, 8*time.Hour, st.Clock(st.now).Add(8*time.Hour))
 	st.Slept(st.now, 8*time.Hour, st.Clock(st.now)) // told twice, it knows already
 	st.sleep(time.Second)
 	st.called("timer:night tick:1s")
-	if d := st.Now().Sub(began); d < 8*time.Hour || d > 8*time.Hour+2*time.Second {
+	if d := st.API().Now().Sub(began); d < 8*time.Hour || d > 8*time.Hour+2*time.Second {
 		t.Errorf("the night took %v", d)
 	}
 	st.sleep(5 * time.Second)
@@ -148,18 +148,18 @@ func TestMoveToAHostWithAnotherClock(t *testing.T) {
 					c.Kind.New = func() rooms.Handler { return ticking{s} }
 					c.Kind.TickRate, c.Kind.Durability = 10, d
 				})
-				st.SetTimer("end", 5*time.Second)
+				st.API().SetTimer("end", 5*time.Second)
 				st.sleep(2 * time.Second)
-				was := st.Now()
+				was := st.API().Now()
 				cfg := st.cfg
 				cfg.Saved, cfg.MigrationState = packed(t, st)
-				cfg.Epoch, cfg.MaxTransit, cfg.JournalBase = cfg.Epoch+10, time.Second, st.Recorded()
+				cfg.Epoch, cfg.MaxTransit, cfg.JournalBase = cfg.Epoch+10, time.Second, st.Commit().LastEntry()
 				there := st.now.Add(off)
 				r, err := newRouted(cfg, there)
 				if err != nil {
 					t.Fatal(err)
 				}
-				if d := r.Now().Sub(was); d < 0 || d > 1100*time.Millisecond {
+				if d := r.API().Now().Sub(was); d < 0 || d > 1100*time.Millisecond {
 					t.Errorf("the move took the room's time on by %v", d)
 				}
 				s.took()
@@ -178,13 +178,13 @@ func TestMoveToAHostWithAnotherClock(t *testing.T) {
 // A checkpoint can be of a host whose clock was ahead of all others.
 func TestRestoreKeepsTheTimeThatWasShown(t *testing.T) {
 	st := open(t, &script{}, nil)
-	st.SetTimer("end", 5*time.Second)
+	st.API().SetTimer("end", 5*time.Second)
 	st.sleep(2 * time.Second)
 	here := st.now.Add(-time.Hour)
 	next := st.again(st.saves(), &script{}, func(c *Config) { c.Time = st.Clock(st.now) })
 	next.now = here
 	next.Tick(here)
-	if d := next.Now().Sub(st.Now()); d < 0 || d > time.Second {
+	if d := next.API().Now().Sub(st.API().Now()); d < 0 || d > time.Second {
 		t.Errorf("a restore took the room's time on by %v", d)
 	}
 }

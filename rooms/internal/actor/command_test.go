@@ -1,13 +1,14 @@
 package actor
 
 import (
-	"bytes"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/command"
+	"github.com/limpet-games/limpet/rooms/internal/actor/poison"
 	"github.com/limpet-games/limpet/rooms/internal/kind/compat"
 	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
@@ -42,8 +43,8 @@ func newClerk(t *testing.T, d rooms.Durability, cfg Config) *Room {
 	return r
 }
 
-func keyed(n int, data string) Command {
-	return Command{ID: wire.Instance{1, byte(n >> 8), byte(n)}, Keyed: true, Data: []byte(data)}
+func keyed(n int, data string) command.Command {
+	return command.Command{ID: wire.Instance{1, byte(n >> 8), byte(n)}, Keyed: true, Data: []byte(data)}
 }
 
 // TestRepeatedCommandRunsOnce: its first answer comes again, also from a room that was restored, and a key is good for
@@ -51,32 +52,32 @@ func keyed(n int, data string) Command {
 func TestRepeatedCommandRunsOnce(t *testing.T) {
 	for _, d := range []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()} {
 		r := newClerk(t, d, Config{})
-		body, cut, err := r.Encode()
+		body, cut, err := r.Encoder().Encode()
 		if err != nil {
 			t.Fatal(err)
 		}
 		r.Entries() // which it covers
 		r.Saved(start, cut)
 		first, kept := r.Command(start, keyed(1, "a"))
-		if r.commit.Durable(kept) || r.Urgent() == r.Journaled() {
-			t.Errorf("%v: kept %t, urgent %t", d, r.commit.Durable(kept), r.Urgent())
+		if r.env.Commit.Durable(kept) || r.Urgent() == r.Commit().Journaling() {
+			t.Errorf("%v: kept %t, urgent %t", d, r.env.Commit.Durable(kept), r.Urgent())
 		}
 		var next Config
-		if r.Journaled() {
+		if r.Commit().Journaling() {
 			_, next.Journal = r.Entries()
 			next.Saved, next.JournalBase = body, cut.Journal()
-			r.Appended(start, r.Recorded())
+			r.Appended(start, r.Commit().LastEntry())
 		} else {
-			if next.Saved, cut, err = r.Encode(); err != nil {
+			if next.Saved, cut, err = r.Encoder().Encode(); err != nil {
 				t.Fatal(err)
 			}
 			r.Saved(start, cut)
 		}
-		if !r.commit.Durable(kept) {
+		if !r.env.Commit.Durable(kept) {
 			t.Errorf("%v: the command is not kept", d)
 		}
 		for range 2 {
-			if again, kept := r.Command(start, keyed(1, "a")); string(again.Data) != string(first.Data) || !r.commit.Durable(kept) {
+			if again, kept := r.Command(start, keyed(1, "a")); string(again.Data) != string(first.Data) || !r.env.Commit.Durable(kept) {
 				t.Errorf("%v: answered %q, then %q", d, first.Data, again.Data)
 			}
 			if other, _ := r.Command(start, keyed(1, "b")); other.Err == nil || other.Err.Code != wire.CodeBadRequest {
@@ -91,11 +92,11 @@ func TestRepeatedCommandRunsOnce(t *testing.T) {
 func TestFailingCommandIsLeftOut(t *testing.T) {
 	r := newClerk(t, rooms.None(), Config{})
 	a, _ := r.Command(start, keyed(1, "fail"))
-	p, blamed := r.Poisoned()
+	p, blamed := r.Calls().Poisoned()
 	if a.Err == nil || a.Err.Code != wire.CodeInputFailed || r.Failure() == nil || !blamed || p.Call() != "Command" {
 		t.Fatalf("answered %+v, failure %v, blamed %t %s", a, r.Failure(), blamed, p.Call())
 	}
-	r = newClerk(t, rooms.None(), Config{Poisoned: []Poison{p}})
+	r = newClerk(t, rooms.None(), Config{Poisoned: []poison.ID{p}})
 	if a, _ := r.Command(start, keyed(1, "fail")); a.Err == nil || a.Err.Code != wire.CodeInputFailed || r.Failure() != nil {
 		t.Errorf("again: %+v, failure %v", a, r.Failure())
 	}
@@ -107,30 +108,30 @@ func TestFailingCommandIsLeftOut(t *testing.T) {
 // TestReceiptsLeaveInBatches: the newest stay where older releases look for them, and only durable ones may leave.
 func TestReceiptsLeaveInBatches(t *testing.T) {
 	r := newClerk(t, rooms.Journal(), Config{})
-	for n := range 2*MaxAnswered + 10 {
+	for n := range 2*command.MaxAnswered + 10 {
 		r.Command(start, keyed(n, ""))
 	}
-	if n := len(r.Archivable(false)) + len(r.Archivable(true)); n > 0 {
+	if n := len(r.Commands().Archivable(false)) + len(r.Commands().Archivable(true)); n > 0 {
 		t.Errorf("%d receipts may be archived before they are durable", n)
 	}
-	r.Appended(start, r.Recorded())
-	old := len(r.Archivable(false))
-	if old != MaxAnswered+10 {
-		t.Fatalf("%d receipts may be archived, want %d", old, MaxAnswered+10)
+	r.Appended(start, r.Commit().LastEntry())
+	old := len(r.Commands().Archivable(false))
+	if old != command.MaxAnswered+10 {
+		t.Fatalf("%d receipts may be archived, want %d", old, command.MaxAnswered+10)
 	}
 	r.DropReceipts(old)
-	if r.HasReceipt(keyed(old-1, "").ID) || len(r.Receipts()) != MaxAnswered {
-		t.Errorf("%d receipts are left", len(r.Receipts()))
+	if r.Commands().HasReceipt(keyed(old-1, "").ID) || len(r.Commands().Receipts()) != command.MaxAnswered {
+		t.Errorf("%d receipts are left", len(r.Commands().Receipts()))
 	}
 	if a, _ := r.Command(start, keyed(old, "")); string(a.Data) != fmt.Sprint(old+1) {
 		t.Errorf("the oldest receipt that is left answers %q, want %d", a.Data, old+1)
 	}
-	for n := 1000; !r.ReceiptsFull(); n++ {
-		r.Command(start, keyed(n, strings.Repeat("x", MaxAnsweredBytes/2-10)))
+	for n := 1000; !r.Commands().ReceiptsFull(); n++ {
+		r.Command(start, keyed(n, strings.Repeat("x", command.MaxAnsweredBytes/2-10)))
 	}
-	r.Appended(start, r.Recorded())
-	if r.DropReceipts(len(r.Archivable(false))); len(r.Receipts()) != 2 || r.ReceiptsFull() {
-		t.Errorf("%d long answers are left, want 2", len(r.Receipts()))
+	r.Appended(start, r.Commit().LastEntry())
+	if r.DropReceipts(len(r.Commands().Archivable(false))); len(r.Commands().Receipts()) != 2 || r.Commands().ReceiptsFull() {
+		t.Errorf("%d long answers are left, want 2", len(r.Commands().Receipts()))
 	}
 }
 
@@ -139,7 +140,7 @@ func TestReceiptFromMemoryIsNotDurable(t *testing.T) {
 	d := rooms.Checkpoint(time.Hour)
 	r := newClerk(t, d, Config{})
 	r.Command(start, keyed(1, "a"))
-	body, _, err := r.Encode()
+	body, _, err := r.Encoder().Encode()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -149,32 +150,11 @@ func TestReceiptFromMemoryIsNotDurable(t *testing.T) {
 	}
 	r = newClerk(t, d, Config{Saved: body, MigrationState: baggage, Epoch: 1})
 	_, promise := r.Command(start, keyed(1, "a"))
-	if r.commit.Durable(promise) || !r.Urgent() {
-		t.Errorf("kept %t, urgent %t", r.commit.Durable(promise), r.Urgent())
+	if r.env.Commit.Durable(promise) || !r.Urgent() {
+		t.Errorf("kept %t, urgent %t", r.env.Commit.Durable(promise), r.Urgent())
 	}
-	if r.Saved(start, r.Mark()); !r.commit.Durable(promise) {
+	if r.Saved(start, r.Encoder().Mark()); !r.env.Commit.Durable(promise) {
 		t.Error("a checkpoint does not make it durable")
-	}
-}
-
-// TestLongBody: a checkpoint may have more entries than a short map counts.
-func TestLongBody(t *testing.T) {
-	for n := range 40 {
-		var b bytes.Buffer
-		b.WriteByte(0)
-		entries := map[int]int{}
-		for i := range n {
-			entries[i] = i
-		}
-		if err := encMode.MarshalToBuffer(entries, &b); err != nil {
-			t.Fatal(err)
-		}
-		b.Write([]byte{0x18, 100, 1, 0x18, 101, 2})
-		countMore(&b, 2)
-		var got map[int]int
-		if err := decMode.Unmarshal(b.Bytes(), &got); err != nil || len(got) != n+2 || got[101] != 2 {
-			t.Errorf("%d entries and 2 more: %v, %v", n, got, err)
-		}
 	}
 }
 
@@ -182,10 +162,10 @@ func TestClosedRoomRefusesOnceTheCloseIsDurable(t *testing.T) {
 	r := newClerk(t, rooms.Checkpoint(time.Second), Config{})
 	r.AdminClose(start, "over")
 	answer, promise := r.Command(start, keyed(1, "a"))
-	if answer.Err == nil || answer.Err.Code != wire.CodeNoRoom || r.commit.Durable(promise) {
-		t.Fatalf("answer %v, kept %t; want no_room, not before the close is saved", answer.Err, r.commit.Durable(promise))
+	if answer.Err == nil || answer.Err.Code != wire.CodeNoRoom || r.env.Commit.Durable(promise) {
+		t.Fatalf("answer %v, kept %t; want no_room, not before the close is saved", answer.Err, r.env.Commit.Durable(promise))
 	}
-	if r.Saved(start, r.Mark()); !r.commit.Durable(promise) {
+	if r.Saved(start, r.Encoder().Mark()); !r.env.Commit.Durable(promise) {
 		t.Error("the refusal still waits after the save")
 	}
 }
@@ -202,12 +182,12 @@ func (renamedFields) Check(compat.Payload) compat.Verdict {
 func TestOutdatedCommandIsRejectedUnlessItHasRun(t *testing.T) {
 	r := newClerk(t, rooms.Journal(), Config{})
 	r.Command(start, keyed(1, "a"))
-	r.cfg.Builds = renamedFields{}
+	r.env.Host.Builds = renamedFields{}
 	if a, _ := r.Command(start, keyed(1, "a")); a.Err != nil {
 		t.Errorf("a retry: %v", a.Err)
 	}
 	a, _ := r.Command(start, keyed(2, "a"))
-	if calls := r.game.handler.(*clerk).state.Calls; a.Err == nil || a.Err.Text != "renamed" || calls != 1 {
+	if calls := r.calls.Game.Handler.(*clerk).state.Calls; a.Err == nil || a.Err.Text != "renamed" || calls != 1 {
 		t.Errorf("error %v after %d calls", a.Err, calls)
 	}
 }

@@ -5,8 +5,13 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/call"
 	"github.com/limpet-games/limpet/rooms/internal/actor/cooldown"
 	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
+	"github.com/limpet-games/limpet/rooms/internal/actor/game"
+	"github.com/limpet-games/limpet/rooms/internal/actor/journal"
+	"github.com/limpet-games/limpet/rooms/internal/actor/outage"
+	"github.com/limpet-games/limpet/rooms/internal/actor/poison"
 	"github.com/limpet-games/limpet/rooms/internal/kind/compat"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -26,18 +31,18 @@ type Config struct {
 	Creator     Creator           // set if Settings are a player's
 	Access      creator.Access    // for a new room
 	ByMessage   bool              // a message has asked for the new room
-	Request     wire.Instance     // ID of the request that created the room, for Room.HasReceipt; may be zero
+	Request     wire.Instance     // ID of the request that created the room, for its receipt; may be zero
 	Age         time.Duration     // of Saved
 	Time        time.Time         // initial room time, unless the room is already later; zero means the host's clock
-	Poisoned    []Poison          // inputs and calls to skip, from Room.Poisoned of failed instances
-	Cooldowns   *cooldown.Table   // from Room.AddCooldown of failed instances; may be nil
-	Rewind      Rewind            // from Room.Rewind of the last failed instance
-	Survived    Survivor          // if set, the room continues after a panic in an action; see survive.go
+	Poisoned    []poison.ID       // inputs and calls to skip, from Caller.Poisoned of failed instances
+	Cooldowns   *cooldown.Table   // from Caller.AddCooldown of failed instances; may be nil
+	Rewind      outage.Rewind     // of the last failed instance
+	Survived    call.Survivor     // if set, the room continues after a panic in an action
 	Build       string            // of this program; without it, the journal gets no results
 
-	StateVersion uint32  // of Saved's state
-	Lost         *Losses // receives the parts of Saved that this build has no place for; may be nil
-	WasStored    bool    // the instance that has made MigrationState had checkpoints
+	StateVersion uint32       // of Saved's state
+	Lost         *game.Losses // receives the parts of Saved that this build has no place for; may be nil
+	WasStored    bool         // the instance that has made MigrationState had checkpoints
 	// Writes returns the state version to encode: the kind's, or the previous one
 	// if the handler is a rooms.Downgrader. If Writes is nil, the kind's version
 	// is used.
@@ -51,15 +56,15 @@ type Config struct {
 	// Trace, if set, is called before each entry and tick takes effect.
 	// With Offline, the whole journal is then replayed, and
 	// compared with its results.
-	Trace          func(Entry, *Room)
+	Trace          func(journal.Entry, *Room)
 	MigrationState []byte        // from Room.Pack, in a live migration
 	MaxTransit     time.Duration // upper limit on the duration of the migration; 0 if unknown
-	Calls          Calls         // observes calls of the handler; may be nil
+	Calls          call.Watcher  // observes calls of the handler; may be nil
 	// PerUser reports whether the program has a PerUser kind of that name; it may
 	// be nil. A replay must get the same results, so gossip cannot be the source.
 	PerUser func(kind string) bool
-	Builds  compat.Checker // nil if the game has no other build
-	Aliases *AliasWatch    // shared by the kind's rooms; if nil, the room does not search its state by itself
+	Builds  compat.Checker   // nil if the game has no other build
+	Aliases *game.AliasWatch // shared by the kind's rooms; if nil, the room does not search its state by itself
 
 	// HidesOutages makes the room wait for the members that a fault has cut off. The host must serve TakeRollCall.
 	HidesOutages bool
@@ -67,38 +72,10 @@ type Config struct {
 	// which makes the room store its time regularly if its handler needs that.
 	DownSince time.Time
 	Pulses    bool
-
-	recovery
-	presence savedPresence // of Saved
 }
 
-// settings is the part of Config that a running room needs.
-type settings struct {
-	Kind        *rooms.Kind
-	Room        wire.RoomID
-	Incarnation wire.Incarnation
-	Epoch       wire.Epoch
-	Host        string
-	Calls       Calls
-
-	*hostHooks // a pointer, to keep Room small
-}
-
-// hostHooks holds the parts of Config that are rarely used.
-type hostHooks struct {
-	HidesOutages bool
-	Pulses       bool // and the room needs them
-	Build        string
-
-	Writes  func() uint32
-	PerUser func(kind string) bool
-	Builds  compat.Checker
-	named   func(string) bool // see WatchNames; may be nil
-
-	Aliases      *AliasWatch
-	foundAliases string // see watchAliases
-
-	Survived Survivor
-	actions  actions
-	evicted  map[Poison]bool // see evictPoison
+// Creator is the player who creates a room.
+type Creator struct {
+	Member wire.MemberID // as which it will join; 0 if there is no such player
+	Player string        // see member.Member.PlayerKey
 }

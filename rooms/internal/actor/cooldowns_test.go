@@ -3,7 +3,9 @@ package actor
 import (
 	"testing"
 
+	"github.com/limpet-games/limpet/rooms/internal/actor/call"
 	"github.com/limpet-games/limpet/rooms/internal/actor/cooldown"
+	"github.com/limpet-games/limpet/rooms/internal/actor/member"
 )
 
 func TestCheckingForCooldownsAllocatesNothing(t *testing.T) {
@@ -11,17 +13,17 @@ func TestCheckingForCooldownsAllocatesNothing(t *testing.T) {
 	table.Failed(start, cooldown.Action{})
 	st := open(t, &script{}, func(c *Config) { c.Cooldowns = table })
 	st.joins(st.a, 1)
-	m := st.members[1]
-	m.identity = newIdentity("", []byte(`{"limpet.client":["here","ann"]}`), "")
-	st.beginAction(m.action(inputAction, 1, []byte("panic")))
-	st.AddCooldown(table, false)
-	move := m.action(requestAction, 2, []byte("move"))
+	m := st.members.Get(1)
+	m.Identity = member.NewIdentity("", []byte(`{"limpet.client":["here","ann"]}`), "")
+	st.calls.BeginAction(call.ActionOf(call.InputAction, m, 1, []byte("panic")))
+	st.Calls().AddCooldown(table, false)
+	move := call.ActionOf(call.RequestAction, m, 2, []byte("move"))
 	n := testing.AllocsPerRun(10, func() {
-		st.tryAction(move)
-		st.endAction()
-		st.advanceCooldowns()
+		st.calls.TryAction(move)
+		st.calls.EndAction()
+		st.calls.AdvanceCooldowns()
 	})
-	if n > 0 || st.Room.cfg.actions.cooldowns == nil {
+	if n > 0 || !st.calls.HasCooldowns() {
 		t.Errorf("%v allocations", n)
 	}
 }

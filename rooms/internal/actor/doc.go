@@ -9,21 +9,27 @@
 //
 // # Events
 //
-// Every event starts with beginEvent. A journaled room records the event
-// (journal.go) before calling the handler (handler_calls.go). The handler's
-// messages go to the ports immediately (output.go), and Flush ends a batch of
-// events.
+// Every event is a method of Room, and starts with beginEvent. Room handles those
+// of members (attach.go, leave.go), inputs (input.go) and ticks (ticks.go) itself,
+// and passes the others on to a part (events.go). A journaled room records an
+// event before it calls the handler. The handler's messages go to the ports
+// immediately, and Flush ends a batch of events.
 //
-// A room starts empty, from a checkpoint (checkpoint.go), from a checkpoint and
-// a journal (replay.go), or by live migration from another host (migration.go).
-// origin.go names these ways.
+// A room starts empty, from a checkpoint (start.go), from a checkpoint and a
+// journal (replay.go), or by live migration from another host (migration.go).
+// env.Origin names these ways.
 //
-// # Parts
+// # Packages
 //
-// Room owns the members, the clock and the handler. Every other feature is a part,
-// listed in parts.go. Tasks, admission, spectators, state sync, transfers and
-// messages are packages of their own, and the files here only connect them.
+// The packages below this one never see the Room. Three are its foundation:
 //
-// Parts tell the host what they require through [Needs], and ask for work through
-// [Outside]. Package commit decides when their changes are saved.
+//   - env has the room's identity, its clock, and the logs to which changes are reported.
+//   - member has the members and their output.
+//   - call calls the handler, which package game holds, and survives its failures.
+//
+// Every other feature is a part, which gets those and whatever else it needs by
+// name. Package part has a part's duties, and parts.go is the only list of them.
+// The host asks its questions of the part that knows the answer (ask.go), and the
+// handler reaches the parts through handler_room.go. Package record encodes the
+// room in the format of package checkpoint.
 package actor

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/poison"
 )
 
 // live lets time pass as a host would: it stores the room, and restarts it after each failure. It returns
@@ -37,7 +38,7 @@ func daily(t *testing.T, d rooms.Durability, broken *bool) *journaled {
 		r.SetTimer(name, time.Second)
 	}
 	j := openJournaled(t, s, func(c *Config) { c.Kind.Durability = d })
-	j.SetTimer("reset", time.Second)
+	j.API().SetTimer("reset", time.Second)
 	j.checkpoint()
 	return j
 }
@@ -59,8 +60,8 @@ func TestFailedTimerIsRetriedWithBackoff(t *testing.T) {
 			t.Errorf("the room is due at %v, and when stored at %v (%v)", due, l.Alarm, err)
 		}
 		broken = false
-		if j.live(40 * time.Second); len(j.s.book.Text) < 5 || j.FailedCalls() != nil {
-			t.Errorf("the timer has run %d times since, and %+v is left", len(j.s.book.Text), j.FailedCalls())
+		if j.live(40 * time.Second); len(j.s.book.Text) < 5 || j.Retry().Calls() != nil {
+			t.Errorf("the timer has run %d times since, and %+v is left", len(j.s.book.Text), j.Retry().Calls())
 		}
 		j.replayed(true)
 	})
@@ -72,9 +73,9 @@ func TestFailedCallEndsEarly(t *testing.T) {
 		runs bool
 	}{
 		"next build": {func(j *journaled) { j.cfg.Build = "v2"; j.stage, _ = j.replayed(false) }, true},
-		"retry":      {func(j *journaled) { j.ResolveFailed(j.now, j.FailedCalls().Calls[0].ID, false) }, true},
+		"retry":      {func(j *journaled) { j.ResolveFailed(j.now, j.Retry().Calls().Calls[0].ID, false) }, true},
 		"discard":    {func(j *journaled) { j.ResolveFailed(j.now, 0, true) }, false},
-		"StopTimer":  {func(j *journaled) { j.StopTimer("reset") }, false},
+		"StopTimer":  {func(j *journaled) { j.API().StopTimer("reset") }, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			broken := true
@@ -82,8 +83,8 @@ func TestFailedCallEndsEarly(t *testing.T) {
 			j.live(30 * time.Second)
 			broken = false
 			tc.act(j)
-			if j.live(time.Second); (j.s.book.Text != "") != tc.runs || j.FailedCalls() != nil {
-				t.Errorf("the timer has run %d times, and %+v is left", len(j.s.book.Text), j.FailedCalls())
+			if j.live(time.Second); (j.s.book.Text != "") != tc.runs || j.Retry().Calls() != nil {
+				t.Errorf("the timer has run %d times, and %+v is left", len(j.s.book.Text), j.Retry().Calls())
 			}
 		})
 	}
@@ -100,7 +101,7 @@ func TestTimersThatAllFailArePaced(t *testing.T) {
 			ran[name]++
 		}}, func(c *Config) { c.Kind.Durability = d })
 		for i := range 100 {
-			j.SetTimer(fmt.Sprint(i), time.Duration(i)*time.Second)
+			j.API().SetTimer(fmt.Sprint(i), time.Duration(i)*time.Second)
 		}
 		j.checkpoint()
 		if got := j.live(100 * time.Second); len(got) > 10 {
@@ -117,8 +118,8 @@ func TestTimersThatAllFailArePaced(t *testing.T) {
 func TestTimerSkippedByAnOlderReleaseRunsAgain(t *testing.T) {
 	forDurabilities(t, func(t *testing.T, d rooms.Durability) {
 		j := daily(t, d, new(false))
-		one, all := callOf(callTimer, 0, "reset", 0), callOf(callTimer, 0, "", 0)
-		j.known = []Poison{one, one.FailedIn("v1"), all, all.FailedIn("v1")}
+		one, all := poison.OfCall(poison.Timer, 0, "reset", 0), poison.OfCall(poison.Timer, 0, "", 0)
+		j.known = []poison.ID{one, one.FailedIn("v1"), all, all.FailedIn("v1")}
 		j.stage, _ = j.replayed(false)
 		if j.live(2 * time.Second); j.s.book.Text == "" {
 			t.Error("the timer is still skipped")
@@ -133,9 +134,9 @@ func TestSpinningTimerIsSlowedDown(t *testing.T) {
 			calls++
 			r.SetTimer(name, -time.Hour)
 		}}, func(c *Config) { c.Kind.Durability = d })
-		j.SetTimer("reset", 0)
+		j.API().SetTimer("reset", 0)
 		j.sleep(time.Second)
-		if name, spins := j.SpinningTimer(); calls != maxSpins+10 || !spins || name != "reset" {
+		if name, spins := j.Timers().Spinning(); calls != maxSpins+10 || !spins || name != "reset" {
 			t.Errorf("%d calls in a second, want %d; reported: %q, %t", calls, maxSpins+10, name, spins)
 		}
 	})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/panics"
 	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -53,7 +54,7 @@ type stall struct {
 func (p *stall) Handle() wire.Handle { return p.handle }
 
 func (p *stall) tiding(kind peer.Kind, head, tail []byte) tiding {
-	return tiding{p, kind, append(slices.Clone(head), tail...), p.w.room.Depends(), p.w.sees}
+	return tiding{p, kind, append(slices.Clone(head), tail...), p.w.room.Commit().Depends(), p.w.sees}
 }
 
 func (p *stall) Send(kind peer.Kind, head, tail []byte) {
@@ -108,7 +109,7 @@ func (w *fair) boot(baggage []byte) {
 	w.must(err)
 	w.room = r
 	w.must(r.Begin(w.epoch, w.now))
-	if why := r.Diverged(); why != "" {
+	if why := r.Recovery().Diverged(); why != "" {
 		w.t.Fatal(why)
 	}
 	for _, p := range w.ports {
@@ -139,7 +140,7 @@ func (w *fair) endBatch() {
 	w.room.Flush(w.now)
 	w.room.Share(w.now)
 	if err := w.room.Failure(); err != nil {
-		w.t.Fatalf("%v\n%s", err, err.(*Panic).Stack)
+		w.t.Fatalf("%v\n%s", err, err.(*panics.Error).Stack)
 	}
 	w.out, w.ahead = slices.Insert(w.out, w.begun, w.ahead...), nil
 	_, entries := w.room.Entries()
@@ -215,7 +216,7 @@ func (w *fair) save() (baggage []byte) {
 	w.endBatch()
 	w.store(len(w.pending))
 	w.endBatch()
-	body, cut, err := w.room.Encode()
+	body, cut, err := w.room.Encoder().Encode()
 	w.must(err)
 	baggage, err = w.room.Pack(w.now)
 	w.must(err)
@@ -298,9 +299,9 @@ func (w *fair) settle() {
 			g.read(len(g.wait))
 		}
 	}
-	h, _ := w.room.Handler().(*market)
+	h, _ := w.room.Game().Handler.(*market)
 	if h == nil {
-		h = w.room.Handler().(crier).market
+		h = w.room.Game().Handler.(crier).market
 	}
 	for _, g := range w.guests {
 		if g.live && (g.owed || g.clock != h.state.Clock) {

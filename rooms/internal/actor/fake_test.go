@@ -9,6 +9,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/part"
 	"github.com/limpet-games/limpet/rooms/internal/actor/task"
 	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
 	"github.com/limpet-games/limpet/rooms/internal/kind/route"
@@ -118,6 +119,9 @@ type fakePort struct {
 	handle wire.Handle
 	got    []string
 	ahead  int // of them, state that went ahead
+
+	nonce          uint32 // of the last probe
+	probes, echoed int
 }
 
 func (p *fakePort) Handle() wire.Handle { return p.handle }
@@ -134,6 +138,9 @@ func (p *fakePort) SendAhead(kind peer.Kind, head, tail []byte) {
 }
 
 func (p *fakePort) Send(kind peer.Kind, head, tail []byte) {
+	if kind == peer.KindTell && wire.TypeOf(tail) == wire.TypeProbe {
+		p.nonce, p.probes = be32(tail[5:]), p.probes+1
+	}
 	p.got = append(p.got, frameText(p.handle, kind, append(slices.Clone(head), tail...)))
 }
 
@@ -277,7 +284,7 @@ func (st *stage) joins(p *fakePort, ids ...wire.MemberID) {
 	st.t.Helper()
 	for _, id := range ids {
 		st.attach(p, id, 1, peer.WhyJoin, wire.Position{})
-		if m := st.members[id]; m == nil || m.port == nil {
+		if m := st.members.Get(id); m == nil || !m.IsBound() {
 			st.t.Fatalf("member %d did not join: %s", id, p.took())
 		}
 	}
@@ -292,7 +299,7 @@ func (st *stage) attach(p *fakePort, id wire.MemberID, gen wire.Generation, why 
 		a.Incarnation = st.cfg.Incarnation
 	}
 	st.Attach(st.now, p, a)
-	st.resendMissed()
+	st.members.Out.ResendMissed()
 }
 
 func (st *stage) input(p *fakePort, id wire.MemberID, gen wire.Generation, n wire.Input, text string) {
@@ -313,7 +320,7 @@ func (st *stage) sleep(d time.Duration) {
 		st.Tick(st.now)
 		st.Flush(st.now)
 		st.Share(st.now)
-		st.TakeRollCall() // it stays due until a host takes it
+		st.Outage().TakeRollCall() // it stays due until a host takes it
 	}
 	st.now = end
 }
@@ -321,7 +328,7 @@ func (st *stage) sleep(d time.Duration) {
 // saves stores a checkpoint and returns it.
 func (st *stage) saves() []byte {
 	st.t.Helper()
-	body, cut, err := st.Encode()
+	body, cut, err := st.Encoder().Encode()
 	if err != nil {
 		st.t.Fatal(err)
 	}
@@ -360,7 +367,7 @@ func (st *stage) called(want string) {
 
 // requests collects what a room asks for.
 type requests struct {
-	Outside
+	part.Outside
 	tasks   []task.Attempt
 	seats   []transfer.SeatRequest
 	targets []transfer.TargetRequest
@@ -382,3 +389,19 @@ func newRouted(cfg Config, now time.Time) (*Room, error) {
 	cfg.Kind = new(methods.Routed(*cfg.Kind))
 	return New(cfg, now)
 }
+
+// plain is a handler without a state.
+type plain struct{}
+
+func (plain) Join(rooms.Room, rooms.Member, []byte) error  { return nil }
+func (plain) Input(rooms.Room, rooms.Member, []byte)       {}
+func (plain) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
+
+// holds is a handler whose state is an S.
+type holds[S any] struct {
+	rooms.Base
+	setting int `cbor:"-"`
+	state   S
+}
+
+func (h *holds[S]) State() any { return &h.state }

@@ -7,6 +7,8 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/panics"
+	"github.com/limpet-games/limpet/rooms/internal/actor/poison"
 	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -17,26 +19,26 @@ func TestPanicsEndTheRoom(t *testing.T) {
 		name   string
 		set    func(s *script)
 		do     func(st *stage)
-		poison *Poison
+		poison *poison.ID
 	}{
 		{"input", func(s *script) { s.input = func(rooms.Room, rooms.Member, []byte) { panic("boom") } },
-			func(st *stage) { st.input(st.a, 1, 1, 1, "x") }, &Poison{1, wire.Instance{1}, 1}},
+			func(st *stage) { st.input(st.a, 1, 1, 1, "x") }, &poison.ID{1, wire.Instance{1}, 1}},
 		{"leave", func(s *script) { s.leave = func(rooms.Room, rooms.Member, rooms.Reason) { panic("boom") } },
-			func(st *stage) { st.Leave(st.now, st.a, who, 1) }, &Poison{1, wire.Instance{1}, 1}},
+			func(st *stage) { st.Leave(st.now, st.a, who, 1) }, &poison.ID{1, wire.Instance{1}, 1}},
 		{"leave by a kick", func(s *script) {
 			s.leave = func(rooms.Room, rooms.Member, rooms.Reason) { panic("boom") }
 			s.input = func(r rooms.Room, _ rooms.Member, _ []byte) { r.Kick(r.Member(2), "") }
-		}, func(st *stage) { st.input(st.a, 1, 1, 1, "x") }, &Poison{1, wire.Instance{1}, 1}},
+		}, func(st *stage) { st.input(st.a, 1, 1, 1, "x") }, &poison.ID{1, wire.Instance{1}, 1}},
 		{"join", func(s *script) { s.join = func(rooms.Room, rooms.Member, []byte) error { panic("boom") } },
-			func(st *stage) { st.attach(st.a, 7, 1, peer.WhyJoin, wire.Position{}) }, &Poison{Member: 7}},
+			func(st *stage) { st.attach(st.a, 7, 1, peer.WhyJoin, wire.Position{}) }, &poison.ID{Member: 7}},
 		{"sync of a new member", func(s *script) { s.sync = func(rooms.Room, rooms.Member) { panic("boom") } },
-			func(st *stage) { st.attach(st.a, 7, 1, peer.WhyJoin, wire.Position{}) }, &Poison{Member: 7}},
+			func(st *stage) { st.attach(st.a, 7, 1, peer.WhyJoin, wire.Position{}) }, &poison.ID{Member: 7}},
 		{"sync of an old member", func(s *script) { s.sync = func(rooms.Room, rooms.Member) { panic("boom") } },
-			func(st *stage) { st.attach(st.a, 1, 1, peer.WhyJoin, wire.Position{}) }, new(callOf(callSync, 1, "", 1))},
+			func(st *stage) { st.attach(st.a, 1, 1, peer.WhyJoin, wire.Position{}) }, new(poison.OfCall(poison.Sync, 1, "", 1))},
 		{"timer", func(s *script) { s.timer = func(rooms.Room, string) { panic("boom") } },
-			func(st *stage) { st.SetTimer("x", 0); st.Tick(st.now) }, new(callOf(callTimer, 0, "x", uint64(start.UnixNano())))},
+			func(st *stage) { st.API().SetTimer("x", 0); st.Tick(st.now) }, new(poison.OfCall(poison.Timer, 0, "x", uint64(start.UnixNano())))},
 		{"grace", func(s *script) { s.leave = func(rooms.Room, rooms.Member, rooms.Reason) { panic("boom") } },
-			func(st *stage) { st.Detach(st.now, st.a, who); st.Tick(st.now.Add(time.Hour)) }, new(callOf(callLeave, 1, "", 0))},
+			func(st *stage) { st.Detach(st.now, st.a, who); st.Tick(st.now.Add(time.Hour)) }, new(poison.OfCall(poison.Leave, 1, "", 0))},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			s := &script{}
@@ -48,13 +50,13 @@ func TestPanicsEndTheRoom(t *testing.T) {
 			if err == nil || err.Error() != "handler panicked: boom" {
 				t.Fatalf("failure is %v", err)
 			}
-			if stack := string(err.(*Panic).Stack); !strings.Contains(stack, "handler_calls_test.go") {
+			if stack := string(err.(*panics.Error).Stack); !strings.Contains(stack, "handler_calls_test.go") {
 				t.Errorf("the stack does not lead to the handler:\n%s", stack)
 			}
-			if at := err.(*Panic).At(); !strings.Contains(at, "TestPanicsEndTheRoom") || !strings.Contains(at, "/handler_calls_test.go:") {
+			if at := err.(*panics.Error).At(); !strings.Contains(at, "TestPanicsEndTheRoom") || !strings.Contains(at, "/handler_calls_test.go:") {
 				t.Errorf("panicked at %q", at)
 			}
-			got, ok := st.Poisoned()
+			got, ok := st.Calls().Poisoned()
 			if ok != (tc.poison != nil) || ok && got != *tc.poison {
 				t.Errorf("poisoned %+v %v, want %+v", got, ok, tc.poison)
 			}
@@ -65,7 +67,7 @@ func TestPanicsEndTheRoom(t *testing.T) {
 			if calls, sent := s.took(), st.a.took(); calls+sent != "" || !st.Next().IsZero() {
 				t.Errorf("the failed room went on: %s %s", calls, sent)
 			}
-			if _, _, err := st.Encode(); err == nil {
+			if _, _, err := st.Encoder().Encode(); err == nil {
 				t.Errorf("the failed room gave a checkpoint")
 			}
 		})
@@ -77,7 +79,7 @@ func TestPoisonedInputIsPassedOver(t *testing.T) {
 	st.joins(st.a, 1, 2)
 	body := st.saves()
 	poisoned := func(c *Config) {
-		c.Poisoned = []Poison{{1, wire.Instance{1}, 2}, {Member: 7}, {2, wire.Instance{2}, 1}}
+		c.Poisoned = []poison.ID{{1, wire.Instance{1}, 2}, {Member: 7}, {2, wire.Instance{2}, 1}}
 	}
 	next := st.again(body, &script{}, poisoned)
 	if !next.Urgent() {
@@ -106,11 +108,11 @@ func TestPoisonedInputIsPassedOver(t *testing.T) {
 func TestPoisonIsBounded(t *testing.T) {
 	st := open(t, &script{}, func(c *Config) {
 		for i := range maxPoison + 10 {
-			c.Poisoned = append(c.Poisoned, Poison{Member: wire.MemberID(i + 1)})
+			c.Poisoned = append(c.Poisoned, poison.ID{Member: wire.MemberID(i + 1)})
 		}
 	})
-	if n := len(st.poison); n != maxPoison || st.poison[0].Member != 11 {
-		t.Errorf("%d inputs remembered, from %+v", n, st.poison[0])
+	if n := len(st.calls.Poison.All()); n != maxPoison || st.calls.Poison.All()[0].Member != 11 {
+		t.Errorf("%d inputs remembered, from %+v", n, st.calls.Poison.All()[0])
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/member"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -58,7 +59,7 @@ func TestSkip(t *testing.T) {
 		{"beyond a gap", 4, 5, 2, "tell:1.1=expect3"},
 		{"backwards", 5, 4, 2, ""},
 		{"from 0", 0, 4, 2, ""},
-		{"out of range", 3, maxInput + 1, 2, ""},
+		{"out of range", 3, member.MaxInput + 1, 2, ""},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			st := open(t, &script{}, nil)
@@ -67,7 +68,7 @@ func TestSkip(t *testing.T) {
 			st.input(st.a, 1, 1, 2, "b")
 			st.Skip(st.now, st.a, peer.Who{Member: 1, Generation: 1}, tc.from, tc.to)
 			st.want(st.a, tc.want)
-			if got := st.members[1].applied; got != tc.applied {
+			if got := st.members.Get(1).Applied; got != tc.applied {
 				t.Errorf("applied %d, want %d", got, tc.applied)
 			}
 		})
@@ -86,7 +87,7 @@ func TestLeaveIsAnInput(t *testing.T) {
 	st.saves()
 	st.want(st.a, "left:1.1:left:")
 	st.called("input:1:a leave:1:0")
-	st.All().Send([]byte("x"))
+	st.API().All().Send([]byte("x"))
 	st.want(st.a, "all=1:x")
 	next := st.again(st.saves(), &script{}, nil)
 	next.attach(next.a, 1, 1, peer.WhyResume, wire.Position{Epoch: 5})
@@ -103,13 +104,13 @@ func TestAcks(t *testing.T) {
 	st.want(st.a, "acks:1(1,0)#0")
 	st.want(st.b, "acks:3(1,0)#0")
 	st.input(st.a, 2, 1, 1, "a")
-	st.Flush(st.now.Add(ackEvery - 1))
+	st.Flush(st.now.Add(member.AckEvery - 1))
 	st.want(st.a, "")
-	if got, want := st.Next(), st.now.Add(ackEvery); !got.Equal(want) {
+	if got, want := st.Next(), st.now.Add(member.AckEvery); !got.Equal(want) {
 		t.Errorf("next is %s, want %s", got, want)
 	}
 	st.saves()
-	st.Flush(st.now.Add(ackEvery))
+	st.Flush(st.now.Add(member.AckEvery))
 	st.want(st.a, "acks:2(1,1)#0:1(1,1)#0")
 	st.want(st.b, "acks:3(1,1)#0")
 	if next := st.Next(); !next.IsZero() {
@@ -125,7 +126,7 @@ func TestAckAfterAQuietTimeDoesNotDelayTheNext(t *testing.T) {
 	var acked []wire.Input
 	for n := wire.Input(1); n <= 8; n++ {
 		st.input(st.a, 1, 1, n, "a")
-		if st.sleep(st.ticks.every); strings.Contains(st.a.took(), "acks") {
+		if st.sleep(st.env.Ticks.Every); strings.Contains(st.a.took(), "acks") {
 			acked = append(acked, n)
 		}
 	}
@@ -138,7 +139,7 @@ func TestAckAfterAQuietTimeDoesNotDelayTheNext(t *testing.T) {
 func TestListenersAreToldTheirCount(t *testing.T) {
 	st := open(t, &script{}, nil)
 	st.joins(st.a, 1, 2)
-	st.AllBut(st.Member(2)).Send([]byte("x"))
+	st.API().AllBut(st.API().Member(2)).Send([]byte("x"))
 	st.a.took()
 	st.sleep(time.Second)
 	st.want(st.a, "acks:1(0,0)#1:2(0,0)#0")

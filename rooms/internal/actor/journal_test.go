@@ -13,6 +13,9 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/journal"
+	"github.com/limpet-games/limpet/rooms/internal/actor/panics"
+	"github.com/limpet-games/limpet/rooms/internal/actor/record"
 	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -143,7 +146,7 @@ type journalWorld struct {
 	v     vault
 	pend  [][]byte // recorded, on their way to the store
 	first uint64
-	cut   *CheckpointMark
+	cut   *record.Mark
 	body  []byte
 	mates map[wire.MemberID]*mate
 	crash int
@@ -158,7 +161,7 @@ func (w *journalWorld) SendAhead(kind peer.Kind, head, tail []byte) { w.Send(kin
 // Send holds back what the room says until its entry is stored.
 func (w *journalWorld) Send(kind peer.Kind, head, tail []byte) {
 	b := append(slices.Clone(head), tail...)
-	x := told{after: w.room.Depends()}
+	x := told{after: w.room.Commit().Depends()}
 	switch kind {
 	case peer.KindAttached:
 		who, a, _ := peer.DecodeAttached(b)
@@ -267,7 +270,7 @@ func (w *journalWorld) take() {
 // store stores n of the entries that are on their way.
 func (w *journalWorld) store(n int) {
 	n = min(n, len(w.pend))
-	for w.mode != byReplay && n > 0 && !hasEntry(w.pend[n-1:n], EntryResult) { // a store takes whole writes
+	for w.mode != byReplay && n > 0 && !journal.Has(w.pend[n-1:n], journal.Result) { // a store takes whole writes
 		n++
 	}
 	for i, e := range w.pend[:n] {
@@ -318,14 +321,15 @@ func (w *journalWorld) boot() {
 		w.t.Fatal(err)
 	}
 	w.room = r
-	if why := r.Diverged(); why != "" {
+	if why := r.Recovery().Diverged(); why != "" {
 		w.t.Fatal(why)
 	}
-	if r.seq < w.v.top {
-		w.t.Fatalf("message %d was heard, the room is at %d", w.v.top, r.seq)
+	if r.env.Seq < w.v.top {
+		w.t.Fatalf("message %d was heard, the room is at %d", w.v.top, r.env.Seq)
 	}
-	for seq := r.out.log.Floor() + 1; seq <= r.out.log.Last(); seq++ {
-		payload := r.out.log.Get(seq).Payload()
+	log := r.members.Out.SavedLog(r.members.Out.LogLen())
+	for i, e := range log {
+		seq, payload := r.env.Seq-wire.Seq(len(log)-1-i), e.Payload
 		if old, ok := w.v.heard[seq]; ok && old != string(payload) {
 			w.t.Fatalf("message %d was heard as %q and is %q", seq, old, payload)
 		}
@@ -403,7 +407,7 @@ func (w *journalWorld) step() {
 
 func (w *journalWorld) end() {
 	if err := w.room.Failure(); err != nil {
-		w.t.Fatalf("%v\n%s", err, err.(*Panic).Stack)
+		w.t.Fatalf("%v\n%s", err, err.(*panics.Error).Stack)
 	}
 	w.take()
 	w.hear()
@@ -421,7 +425,7 @@ func (w *journalWorld) encode() {
 		return
 	}
 	w.room.Flush(w.now) // as at the end of a host's step
-	body, cut, err := w.room.Encode()
+	body, cut, err := w.room.Encoder().Encode()
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -442,7 +446,7 @@ func (w *journalWorld) park() {
 		return
 	}
 	w.room.Stop(w.now)
-	body, cut, err := w.room.Encode()
+	body, cut, err := w.room.Encoder().Encode()
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -461,7 +465,7 @@ func (w *journalWorld) move() {
 	for len(w.pend) > 0 || w.room.Waiting() > 0 { // the host waits for the store first
 		w.store(len(w.pend))
 	}
-	body, cut, err := w.room.Encode()
+	body, cut, err := w.room.Encoder().Encode()
 	if err != nil {
 		w.t.Fatal(err)
 	}
@@ -471,7 +475,7 @@ func (w *journalWorld) move() {
 	}
 	w.body, w.cut = body, &cut
 	w.saved()
-	seq, here := w.room.seq, w.room.Connected()
+	seq, here := w.room.env.Seq, w.room.Roster().Connected()
 	w.epoch++
 	r, err := New(Config{
 		Kind: &w.kind, Room: "k/x", Incarnation: 1, Epoch: w.epoch, Seed: uint64(w.epoch), Time: w.another(300, "pause ms"), MaxTransit: time.Second,
@@ -484,8 +488,8 @@ func (w *journalWorld) move() {
 		m.asks = false
 	}
 	w.room, w.pend = r, nil
-	if r.seq != seq+1 || r.Connected() != here { // Start says one thing
-		w.t.Fatalf("a move went from message %d with %d connected to %d with %d", seq, here, r.seq, r.Connected())
+	if r.env.Seq != seq+1 || r.Roster().Connected() != here { // Start says one thing
+		w.t.Fatalf("a move went from message %d with %d connected to %d with %d", seq, here, r.env.Seq, r.Roster().Connected())
 	}
 	w.end()
 	w.moves++
@@ -557,6 +561,6 @@ func TestJournalReplaysEverythingThatWasHeard(t *testing.T) {
 
 // Entries takes all of the room's new entries.
 func (r *Room) Entries() (first uint64, entries [][]byte) {
-	w, _ := r.TakeWrite(true) // tests of the error call TakeWrite
+	w, _ := r.Encoder().TakeWrite(true) // tests of the error call TakeWrite
 	return w.First, w.Entries
 }

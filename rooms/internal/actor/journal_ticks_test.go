@@ -9,6 +9,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/journal"
 	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -70,11 +71,11 @@ func (w *journalWorld) tick() {
 // blocks are the ticks that the store's entries record.
 func (w *journalWorld) blocks() (all []uint64) {
 	for i, raw := range w.v.entries {
-		e, err := DecodeEntry(w.v.base+uint64(i)+1, raw)
+		e, err := journal.Decode(w.v.base+uint64(i)+1, raw)
 		if err != nil {
 			w.t.Fatal(err)
 		}
-		if e.Kind != EntryReserve {
+		if e.Kind != journal.Reserve {
 			continue
 		}
 		if e.Count != e.Tick+1 || len(all) > 0 && (e.Count <= all[len(all)-1] || e.Tick > all[len(all)-1]) {
@@ -118,7 +119,7 @@ func TestRecordedTicksRunOnce(t *testing.T) {
 					w.tick()
 					if n == cutAt {
 						w.encode()
-						promised = w.room.journal.reserved // the checkpoint holds it
+						promised = w.room.env.Ticks.Reserved // the checkpoint holds it
 						w.saved()
 					}
 					if n < ticks-lag {
@@ -131,7 +132,7 @@ func TestRecordedTicksRunOnce(t *testing.T) {
 				before := w.heardTicks()
 				w.now = w.now.Add(30 * time.Millisecond)
 				w.boot()
-				if ran := w.room.ticks.run; ran != promised || uint64(before) > ran {
+				if ran := w.room.env.Ticks.Count; ran != promised || uint64(before) > ran {
 					t.Fatalf("crash after %d ticks, %d behind, checkpoint at %d: %d were promised, %d heard, and the next owner has run %d",
 						ticks, lag, cutAt, promised, before, ran)
 				}
@@ -141,8 +142,8 @@ func TestRecordedTicksRunOnce(t *testing.T) {
 					w.store(len(w.pend))
 				}
 				w.blocks()
-				if after := w.heardTicks(); after < int(promised)+20 || after != w.room.game.handler.(*metronome).state.Ticks {
-					t.Fatalf("crash after %d ticks, %d behind, checkpoint at %d: %d ticks heard of %d", ticks, lag, cutAt, after, w.room.ticks.run)
+				if after := w.heardTicks(); after < int(promised)+20 || after != w.room.calls.Game.Handler.(*metronome).state.Ticks {
+					t.Fatalf("crash after %d ticks, %d behind, checkpoint at %d: %d ticks heard of %d", ticks, lag, cutAt, after, w.room.env.Ticks.Count)
 				}
 			}
 		}

@@ -9,20 +9,21 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/backlog"
 )
 
 func withRewind(c *Config) { c.Kind.MaxRewind = time.Second }
 
 // echoes responds to member 1's next probe after a delay, and returns its RTT.
 func (st *stage) echoes(delay time.Duration) time.Duration {
-	trip := st.lag.trips[1]
-	for trip.sentAt.IsZero() {
+	for st.a.probes == st.a.echoed {
 		st.sleep(time.Millisecond)
 	}
-	nonce := trip.nonce
+	nonce := st.a.nonce
+	st.a.echoed = st.a.probes
 	st.sleep(delay)
 	st.Echo(st.now, st.a, peer.Who{Handle: st.a.handle, Member: 1, Generation: 1}, nonce)
-	return rooms.RTT(st.Member(1))
+	return rooms.RTT(st.API().Member(1))
 }
 
 func TestRTTIsTheMedianAndIsLimited(t *testing.T) {
@@ -39,17 +40,17 @@ func TestRTTIsTheMedianAndIsLimited(t *testing.T) {
 			t.Errorf("echo %d, after %v: RTT %v, want %v", i+1, step.delay, got, step.want)
 		}
 	}
-	if next := st.again(st.saves(), &script{}, nil); rooms.RTT(next.Member(1)) != time.Second {
-		t.Errorf("RTT %v after a restore", rooms.RTT(next.Member(1)))
+	if next := st.again(st.saves(), &script{}, nil); rooms.RTT(next.API().Member(1)) != time.Second {
+		t.Errorf("RTT %v after a restore", rooms.RTT(next.API().Member(1)))
 	}
 }
 
 func TestEchoCountsOnlyOnceAndWithItsNonce(t *testing.T) {
 	st := open(t, &script{}, withRewind)
 	st.joins(st.a, 1)
-	who, nonce := peer.Who{Handle: st.a.handle, Member: 1, Generation: 1}, st.lag.trips[1].nonce
+	who, nonce := peer.Who{Handle: st.a.handle, Member: 1, Generation: 1}, st.a.nonce
 	st.Echo(st.now, st.a, who, nonce+1)
-	if rtt := rooms.RTT(st.Member(1)); rtt != 0 {
+	if rtt := rooms.RTT(st.API().Member(1)); rtt != 0 {
 		t.Errorf("RTT %v from a guessed nonce", rtt)
 	}
 	for range quickSamples {
@@ -57,9 +58,9 @@ func TestEchoCountsOnlyOnceAndWithItsNonce(t *testing.T) {
 	}
 	for range 2 * rttSamples {
 		st.sleep(10 * time.Millisecond)
-		st.Echo(st.now, st.a, who, st.lag.trips[1].nonce)
+		st.Echo(st.now, st.a, who, st.a.nonce)
 	}
-	if rtt := rooms.RTT(st.Member(1)); rtt != 50*time.Millisecond {
+	if rtt := rooms.RTT(st.API().Member(1)); rtt != 50*time.Millisecond {
 		t.Errorf("RTT %v after repeated echoes", rtt)
 	}
 }
@@ -72,8 +73,8 @@ func TestProbesEndWithTheLastConnection(t *testing.T) {
 		t.Errorf("%d further probes for a client that never responds, want 2", n)
 	}
 	st.PortDown(st.now, st.a)
-	if st.sleep(time.Minute); !st.Next().IsZero() || len(st.lag.trips) > 0 {
-		t.Errorf("an empty room wakes at %v, and has %d round trips", st.Next(), len(st.lag.trips))
+	if st.sleep(time.Minute); !st.Next().IsZero() || st.lag.RTT(1) > 0 {
+		t.Errorf("an empty room wakes at %v, and has a round trip of %v", st.Next(), st.lag.RTT(1))
 	}
 }
 
@@ -89,8 +90,7 @@ func TestKindWithoutMaxRewindMeasuresNothingAndWarns(t *testing.T) {
 	if !st.Next().IsZero() || st.lag != nil {
 		t.Errorf("an idle room wakes at %v, and has %+v", st.Next(), st.lag)
 	}
-	st.ClaimView(1)
-	st.input(st.a, 1, 1, 1, "x")
+	st.Receive(st.now, backlog.Input{Port: st.a, Who: st.members.Get(1).Who(), N: 1, View: 1, Payload: []byte("x")})
 	if n := strings.Count(log.String(), "MaxRewind"); n != 1 {
 		t.Errorf("%d warnings: %s", n, &log)
 	}

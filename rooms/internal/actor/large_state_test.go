@@ -8,15 +8,18 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/save/result"
+	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
+	"github.com/limpet-games/limpet/rooms/internal/actor/command"
+	"github.com/limpet-games/limpet/rooms/internal/actor/journal"
 	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // estate is a game with a large state, of which a tick changes little.
 type estate struct {
 	rooms.Base
-	tick  func(*estate, rooms.Room)
-	state struct {
+	written func(entries [][]byte) // if set, it gets each write of the journal
+	tick    func(*estate, rooms.Room)
+	state   struct {
 		Farms map[int]*farmRow
 		Plain []stockRow
 	}
@@ -92,7 +95,7 @@ func openEstate(t testing.TB, e *estate, d rooms.Durability) (r *Room, next func
 	if r, err = New(Config{Kind: &kind, Room: "k/x", Epoch: 5, Build: "v1"}, start); err != nil {
 		t.Fatal(err)
 	}
-	_, mark, err := r.Encode()
+	_, mark, err := r.Encoder().Encode()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -100,22 +103,25 @@ func openEstate(t testing.TB, e *estate, d rooms.Durability) (r *Room, next func
 	r.Attach(start, &nullPort{handle: 1}, peer.Attach{Member: 1, Generation: 1})
 	now := start
 	next = func() (sent, stored int) {
-		before := r.SyncStats().Bytes
+		before := r.Sync().Stats().Bytes
 		now = now.Add(time.Second / 20)
 		r.Tick(now)
 		r.Flush(now)
 		r.Share(now)
-		w, err := r.TakeWrite(true)
+		w, err := r.Encoder().TakeWrite(true)
 		if err != nil {
 			t.Fatal(err)
+		}
+		if e.written != nil {
+			e.written(w.Entries)
 		}
 		for _, entry := range w.Entries {
 			stored += len(entry)
 		}
 		if stored > 0 {
-			r.Appended(now, r.Recorded())
+			r.Appended(now, r.Commit().LastEntry())
 		}
-		return int(r.SyncStats().Bytes - before), stored
+		return int(r.Sync().Stats().Bytes - before), stored
 	}
 	for range 10 {
 		next()
@@ -126,16 +132,26 @@ func openEstate(t testing.TB, e *estate, d rooms.Durability) (r *Room, next func
 // A result has the rows that the update for clients has found, and those that have changed since.
 func TestChangesAreFoundOnce(t *testing.T) {
 	e := farms()
+	var entries [][]byte
+	e.written = func(more [][]byte) { entries = append(entries, more...) }
+	savedState := func() []byte {
+		body, _, _ := journal.Fold(nil, 0, entries)
+		saved, err := checkpoint.Decode(body)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return saved.State
+	}
 	r, next := openEstate(t, e, rooms.Journal())
 	wantSaved := func(scans int) {
 		t.Helper()
-		before := r.game.form.Scans()
+		before := r.calls.Game.Form.Scans()
 		next()
-		want, err := r.encodeState()
-		if err != nil || !bytes.Equal(r.recorder().Section(result.State), want.cbor) {
+		want, err := r.calls.Game.Encode()
+		if err != nil || !bytes.Equal(savedState(), want.Bytes()) {
 			t.Fatalf("the result is not the state: %v", err)
 		}
-		if got := r.game.form.Scans() - before; got != scans {
+		if got := r.calls.Game.Form.Scans() - before; got != scans {
 			t.Errorf("the result took %d scans, want %d", got, scans)
 		}
 	}
@@ -149,11 +165,13 @@ func TestChangesAreFoundOnce(t *testing.T) {
 	e.state.Farms[-1] = &farmRow{}
 	wantSaved(0)
 
-	r.Command(r.now, Command{}) // after the update
-	if _, err := r.TakeWrite(true); err != nil {
+	r.Command(r.env.Clock.Now, command.Command{}) // after the update
+	w, err := r.Encoder().TakeWrite(true)
+	if err != nil {
 		t.Fatal(err)
 	}
-	if want, _ := r.encodeState(); !bytes.Equal(r.recorder().Section(result.State), want.cbor) {
+	e.written(w.Entries)
+	if want, _ := r.calls.Game.Encode(); !bytes.Equal(savedState(), want.Bytes()) {
 		t.Error("the result lacks a change that no update has seen")
 	}
 	wantSaved(0)

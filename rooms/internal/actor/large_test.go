@@ -8,6 +8,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/record"
 	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -72,12 +73,12 @@ const fullCrowd = 5000
 func TestManyComeBackTogether(t *testing.T) {
 	st := openStadium(t, fullCrowd, nil)
 	st.joinAll()
-	st.All().Send(make([]byte, 256))
-	at := wire.Position{Epoch: 5, Seq: st.seq}
+	st.API().All().Send(make([]byte, 256))
+	at := wire.Position{Epoch: 5, Seq: st.env.Seq}
 	st.PortDown(st.now, st.ports[0])
 	const missed = 40
 	for range missed {
-		st.All().Send(make([]byte, 256))
+		st.API().All().Send(make([]byte, 256))
 	}
 	*st.ports[1] = nullPort{handle: 2}
 	for i := 0; i < st.n; i += 2 {
@@ -97,7 +98,7 @@ func TestLargeRoomsWorkNoMoreThanTheyMust(t *testing.T) {
 	st.joinAll()
 	payload := make([]byte, 256)
 	*st.ports[0], *st.ports[1] = nullPort{handle: 1}, nullPort{handle: 2}
-	st.All().Latest(1, payload)
+	st.API().All().Latest(1, payload)
 	if n := st.ports[0].frames + st.ports[1].frames; n != 2 {
 		t.Errorf("a message to all went out %d times to 2 gateways", n)
 	}
@@ -106,8 +107,8 @@ func TestLargeRoomsWorkNoMoreThanTheyMust(t *testing.T) {
 	}
 	second := func() {
 		st.now = st.now.Add(time.Second)
-		st.All().Send(payload)
-		c, err := st.EncodeFor(func([]byte, CheckpointMark) error { return nil })
+		st.API().All().Send(payload)
+		c, err := st.Encoder().EncodeFor(func([]byte, record.Mark) error { return nil })
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -126,25 +127,22 @@ func TestLargeRoomsWorkNoMoreThanTheyMust(t *testing.T) {
 func TestAllKicked(t *testing.T) {
 	st := openStadium(t, fullCrowd, nil)
 	st.joinAll()
-	for m := range st.Members {
-		st.Kick(m, "over")
+	for m := range st.API().Members {
+		st.API().Kick(m, "over")
 	}
-	if n := len(st.roomSide(0).Removed); n != st.n/2 {
+	if n := st.members.Out.Held(); n != st.n {
 		t.Fatalf("%d members wait to be told", n)
 	}
 	st.ports[0].frames = 0
-	_, c, err := st.Encode()
+	_, c, err := st.Encoder().Encode()
 	if err != nil {
 		t.Fatal(err)
 	}
 	st.Saved(st.now, c)
-	if st.ports[0].frames != st.n/2 || len(st.roomSide(0).Removed) > 0 {
-		t.Errorf("%d of %d were told, %d still wait", st.ports[0].frames, st.n/2, len(st.roomSide(0).Removed))
+	if st.ports[0].frames != st.n/2 || st.members.Out.Held() > 0 {
+		t.Errorf("%d of %d were told, %d still wait", st.ports[0].frames, st.n/2, st.members.Out.Held())
 	}
 }
-
-// roomSide is the room's side of a port.
-func (st *stadium) roomSide(i int) *port { return st.out.port(st.ports[i]) }
 
 func BenchmarkStadium(b *testing.B) {
 	for _, n := range []int{1000, 10_000} {
@@ -161,7 +159,7 @@ func BenchmarkStadium(b *testing.B) {
 			b.ReportAllocs()
 			size := 0
 			for b.Loop() {
-				c, err := h.EncodeFor(func(body []byte, _ CheckpointMark) error { size = len(body); return nil })
+				c, err := h.Encoder().EncodeFor(func(body []byte, _ record.Mark) error { size = len(body); return nil })
 				if err != nil {
 					b.Fatal(err)
 				}
@@ -174,10 +172,10 @@ func BenchmarkStadium(b *testing.B) {
 			h.joinAll()
 			gen := wire.Generation(1)
 			for b.Loop() {
-				at := wire.Position{Epoch: 5, Seq: h.seq}
+				at := wire.Position{Epoch: 5, Seq: h.env.Seq}
 				h.PortDown(h.now, h.ports[0])
 				for range 20 {
-					h.All().Send(make([]byte, 256))
+					h.API().All().Send(make([]byte, 256))
 				}
 				for i := 0; i < n; i += 2 {
 					h.attach(i, peer.WhyResume, gen, at)
@@ -192,10 +190,10 @@ func BenchmarkStadium(b *testing.B) {
 				h := openStadium(b, n, nil)
 				h.joinAll()
 				b.StartTimer()
-				for m := range h.Members {
-					h.Kick(m, "over")
+				for m := range h.API().Members {
+					h.API().Kick(m, "over")
 				}
-				_, c, _ := h.Encode()
+				_, c, _ := h.Encoder().Encode()
 				h.Saved(h.now, c)
 			}
 			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*n), "ns/member")
@@ -204,7 +202,7 @@ func BenchmarkStadium(b *testing.B) {
 			h := openStadium(b, n, nil)
 			h.joinAll()
 			for b.Loop() {
-				h.All().Send(nil)
+				h.API().All().Send(nil)
 				h.now = h.now.Add(time.Second)
 				h.Flush(h.now)
 			}

@@ -6,14 +6,15 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/member"
 	"github.com/limpet-games/limpet/wire"
 )
 
 func TestKickIsConfirmedWhenDurable(t *testing.T) {
 	st := open(t, &script{}, nil)
 	st.joins(st.a, 1, 2)
-	_, early, _ := st.Encode()
-	st.Kick(st.Member(1), "bye")
+	_, early, _ := st.Encoder().Encode()
+	st.API().Kick(st.API().Member(1), "bye")
 	st.called("leave:1:2")
 	if !st.Urgent() || !st.Dirty() {
 		t.Errorf("nothing asks for a checkpoint")
@@ -40,9 +41,9 @@ func TestLeaveIsConfirmedWhenDurable(t *testing.T) {
 	st := open(t, &script{}, nil)
 	st.joins(st.a, 1, 2)
 	st.input(st.a, 1, 1, 1, "loot")
-	_, early, _ := st.Encode()
-	st.Leave(st.now, st.a, st.members[1].who(), 2)
-	if st.Member(1) != nil || !st.Urgent() {
+	_, early, _ := st.Encoder().Encode()
+	st.Leave(st.now, st.a, st.members.Get(1).Who(), 2)
+	if st.API().Member(1) != nil || !st.Urgent() {
 		t.Errorf("the member has stayed, or nothing asks for a checkpoint")
 	}
 	st.Saved(st.now, early)
@@ -62,9 +63,9 @@ func TestUnsavedKindConfirmsAtOnce(t *testing.T) {
 	st.input(st.a, 1, 1, 1, "x")
 	st.Flush(st.now)
 	st.want(st.a, "acks:1(1,1)#0")
-	st.Kick(st.Member(1), "bye")
+	st.API().Kick(st.API().Member(1), "bye")
 	st.want(st.a, "left:1.1:kicked:bye")
-	st.Close("over")
+	st.API().Close("over")
 	st.want(st.a, "gone:room_closed:over")
 	if st.Dirty() || st.Urgent() {
 		t.Errorf("a room that is not saved wants to be")
@@ -75,17 +76,17 @@ func TestConfirmationsOfLostConnectionsAreForgotten(t *testing.T) {
 	st := open(t, &script{}, nil)
 	st.joins(st.a, 1)
 	st.joins(st.b, 2, 3)
-	st.Kick(st.Member(1), "bye")
-	st.Kick(st.Member(2), "bye")
+	st.API().Kick(st.API().Member(1), "bye")
+	st.API().Kick(st.API().Member(2), "bye")
 	st.Detach(st.now, st.b, peer.Who{Member: 2, Generation: 1})
 	st.PortDown(st.now, st.a)
 	st.saves()
 	st.want(st.a, "")
 	st.want(st.b, "")
-	st.All().Send([]byte("x"))
+	st.API().All().Send([]byte("x"))
 	st.want(st.b, "all=1:x")
-	if len(st.held) != 0 {
-		t.Errorf("%d confirmations held", len(st.held))
+	if st.members.Out.Held() != 0 {
+		t.Errorf("%d confirmations held", st.members.Out.Held())
 	}
 }
 
@@ -94,7 +95,7 @@ func TestHeldConfirmationsAreBounded(t *testing.T) {
 	for i := range maxHeld {
 		id := wire.MemberID(i + 1)
 		st.joins(st.a, id)
-		st.Kick(st.Member(rooms.MemberID(id)), "bye")
+		st.API().Kick(st.API().Member(rooms.MemberID(id)), "bye")
 	}
 	st.attach(st.a, 5000, 1, peer.WhyJoin, wire.Position{})
 	st.want(st.a, "refused:5000.1:busy:too many removals are waiting for the store")
@@ -104,12 +105,12 @@ func TestHeldConfirmationsAreBounded(t *testing.T) {
 	for i := range 40 {
 		id := wire.MemberID(6000 + i)
 		st.joins(st.a, id)
-		st.Kick(st.Member(rooms.MemberID(id)), "bye")
+		st.API().Kick(st.API().Member(rooms.MemberID(id)), "bye")
 	}
-	if n := len(st.kicked); n != maxKicked {
+	if n := len(st.contents().Kicked); n != maxKicked {
 		t.Errorf("%d kicked members remembered, want %d", n, maxKicked)
 	}
-	if ids := st.kicked; ids[0].ID != 41 || ids[maxKicked-1].ID != 6039 {
+	if ids := st.contents().Kicked; ids[0].ID != 41 || ids[maxKicked-1].ID != 6039 {
 		t.Errorf("remembers %d to %d", ids[0].ID, ids[maxKicked-1].ID)
 	}
 }
@@ -131,13 +132,13 @@ func TestClose(t *testing.T) {
 	st.input(st.b, 3, 1, 1, "x")
 	st.called("input:3:x leave:1:3 leave:2:3 leave:3:3")
 	st.want(st.a, "all=1:last words")
-	if _, text, ended := st.Ended(); !ended || text != "over" || st.Len() != 0 || st.Listing().Open {
-		t.Errorf("ended %v %q with %d members", ended, text, st.Len())
+	if _, text, ended := st.Ended(); !ended || text != "over" || st.Roster().Len() != 0 || st.Listing().Open {
+		t.Errorf("ended %v %q with %d members", ended, text, st.Roster().Len())
 	}
 	st.attach(st.a, 9, 1, peer.WhyJoin, wire.Position{})
 	st.want(st.a, "refused:9.1:busy:the room is closing")
 	st.input(st.b, 3, 1, 2, "y")
-	st.Saved(st.now, st.Mark())
+	st.Saved(st.now, st.Encoder().Mark())
 	st.want(st.a, "gone:room_closed:over")
 	st.attach(st.a, 9, 1, peer.WhyJoin, wire.Position{})
 	st.want(st.a, "refused:9.1:room_closed:over")
@@ -159,23 +160,23 @@ func TestMembersCanBeKickedWhileIterating(t *testing.T) {
 		st.joins(st.a, wire.MemberID(i+1))
 	}
 	seen := 0
-	for m := range st.Members {
+	for m := range st.API().Members {
 		seen++
 		if m.ID()%2 == 1 {
-			st.Kick(st.Member(m.ID()+1), "")
-			st.Kick(m, "")
+			st.API().Kick(st.API().Member(m.ID()+1), "")
+			st.API().Kick(m, "")
 		}
 	}
-	if seen != 20 || st.Len() != 0 {
-		t.Errorf("saw %d members, %d are left", seen, st.Len())
+	if seen != 20 || st.Roster().Len() != 0 {
+		t.Errorf("saw %d members, %d are left", seen, st.Roster().Len())
 	}
 	st.joins(st.a, 100, 101)
 	var order []string
-	for m := range st.Members {
+	for m := range st.API().Members {
 		order = append(order, fmt.Sprint(m.ID()))
 	}
-	if fmt.Sprint(order) != "[100 101]" || len(st.order) != 2 {
-		t.Errorf("members are %v of %d", order, len(st.order))
+	if fmt.Sprint(order) != "[100 101]" || len(st.members.Recent()) != 2 {
+		t.Errorf("members are %v of %d", order, len(st.members.Recent()))
 	}
 }
 
@@ -185,12 +186,12 @@ func TestListing(t *testing.T) {
 		t.Errorf("listing %+v", l)
 	}
 	labels := map[string]string{"map": "reef"}
-	st.SetLabels(labels)
+	st.API().SetLabels(labels)
 	labels["map"] = "changed after"
 	if l := st.Listing(); !l.Changed || l.Labels["map"] != "reef" {
 		t.Errorf("listing %+v", l)
 	}
-	st.SetLabels(map[string]string{"map": "reef"})
+	st.API().SetLabels(map[string]string{"map": "reef"})
 	if l := st.Listing(); l.Changed {
 		t.Errorf("changed by nothing")
 	}
@@ -205,15 +206,15 @@ func TestMembersStayWhileTheirGatewayRestarts(t *testing.T) {
 	st.joins(st.a, 1, 2)
 	st.a.took()
 	st.PortAway(st.now, st.a)
-	st.All().Send([]byte("one"))
-	st.All().Latest(7, []byte("score"))
-	if !st.Member(1).Connected() || !st.Member(2).Connected() {
+	st.API().All().Send([]byte("one"))
+	st.API().All().Latest(7, []byte("score"))
+	if !st.API().Member(1).Connected() || !st.API().Member(2).Connected() {
 		t.Error("members are away")
 	}
 	st.attach(st.b, 1, 1, peer.WhyReattach, wire.Position{Epoch: 5})
 	st.want(st.b, "resumed:1.1@0#0(0,0)[0..0] all=1:one all=key7:score")
 	st.called("")
-	st.sleep(followTimeout)
+	st.sleep(member.FollowTimeout)
 	st.called("dropped:2")
 	if got := st.a.took(); got != "" {
 		t.Errorf("the port that is away was sent %s", got)

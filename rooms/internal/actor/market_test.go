@@ -80,7 +80,7 @@ func (h *market) shows() map[rooms.MemberID]string {
 	all := map[rooms.MemberID]string{}
 	steps := map[string]any{}
 	for id := range h.view.Steps {
-		steps[strconv.Itoa(int(id))] = map[string]any{"step": float64(sharedRoom{partRoom{h.w.room}}.Applied(uint64(id)))}
+		steps[strconv.Itoa(int(id))] = map[string]any{"step": float64(h.w.room.sharing.Applied(uint64(id)))}
 	}
 	pile := []any{}
 	for _, card := range h.view.Pile {

@@ -6,6 +6,9 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
+	"github.com/limpet-games/limpet/rooms/internal/actor/member"
+	"github.com/limpet-games/limpet/rooms/internal/save/codec"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -37,12 +40,12 @@ func (st *stage) follows(s *script, baggage []byte) *stage {
 func TestMovedMembersResumeWithoutAGap(t *testing.T) {
 	st := open(t, &script{}, nil)
 	st.joins(st.a, 1, 2)
-	st.All().Send([]byte("one"))
-	st.All().Send([]byte("two"))
+	st.API().All().Send([]byte("one"))
+	st.API().All().Send([]byte("two"))
 	next := st.moves(&script{})
 	next.attach(next.a, 1, 1, peer.WhyReattach, wire.Position{Epoch: 5, Seq: 1})
-	m := next.members[1]
-	if m.port == nil || m.port.Port != Port(next.a) {
+	m := next.members.Get(1)
+	if !m.IsBound() || m.Port() != Port(next.a) {
 		t.Fatalf("member did not follow: %s", next.a.took())
 	}
 	// What it missed before the move comes from the log that travelled.
@@ -50,7 +53,7 @@ func TestMovedMembersResumeWithoutAGap(t *testing.T) {
 	next.attach(next.b, 2, 1, peer.WhyReattach, wire.Position{Epoch: 5, Seq: 2})
 	next.want(next.b, "resumed:2.1@2#2(0,0)[0..0]")
 	next.called("")
-	next.sleep(2 * followTimeout)
+	next.sleep(2 * member.FollowTimeout)
 	next.called("")
 }
 
@@ -59,7 +62,7 @@ func TestHandedOverWithTheEndOfItsLog(t *testing.T) {
 	st := open(t, &script{}, nil)
 	st.joins(st.a, 1, 2)
 	for _, text := range []string{"one", "two", "three"} {
-		st.All().Send([]byte(text))
+		st.API().All().Send([]byte(text))
 	}
 	baggage, err := st.PackUnsaved(st.now, len("two")+len("three"))
 	if err != nil {
@@ -75,14 +78,14 @@ func TestHandedOverWithTheEndOfItsLog(t *testing.T) {
 func TestMovedTwiceStillResumes(t *testing.T) {
 	st := open(t, &script{}, nil)
 	st.joins(st.a, 1)
-	st.All().Send([]byte("one"))
+	st.API().All().Send([]byte("one"))
 	second := st.moves(&script{})
-	second.All().Send([]byte("two"))
+	second.API().All().Send([]byte("two"))
 	third := second.moves(&script{})
 	third.attach(third.a, 1, 1, peer.WhyReattach, wire.Position{Epoch: 5, Seq: 1})
 	third.want(third.a, "resumed:1.1@1#1(0,0)[0..0] all=2:two")
 	// A position beyond where its epoch ended is of another history.
-	if third.descends(wire.Position{Epoch: 5, Seq: 2}) {
+	if third.env.Descends(wire.Position{Epoch: 5, Seq: 2}) {
 		t.Error("a position that its epoch never had goes on")
 	}
 }
@@ -93,11 +96,11 @@ func TestMembersWhoDoNotFollowAMoveAreDropped(t *testing.T) {
 	st.Detach(st.now, st.a, peer.Who{Handle: 1, Member: 3, Generation: 1})
 	st.sleep(6 * time.Second)
 	next := st.moves(&script{})
-	if !next.Member(1).Connected() || next.Member(3).Connected() {
+	if !next.API().Member(1).Connected() || next.API().Member(3).Connected() {
 		t.Error("a move changed who is connected")
 	}
 	next.attach(next.a, 1, 1, peer.WhyReattach, wire.Position{Epoch: 5})
-	next.sleep(followTimeout)
+	next.sleep(member.FollowTimeout)
 	next.called("dropped:2")
 	next.sleep(time.Second) // 10 s after member 3 was dropped
 	next.called("leave:3:1")
@@ -130,8 +133,8 @@ func TestMoveTellsTheHandler(t *testing.T) {
 		t.Fatal(err)
 	}
 	got = n.why
-	if n.calls != 1 || got.Why != rooms.Moved || r.cfg.Epoch != 77 {
-		t.Errorf("started %d times, %+v, in epoch %d", n.calls, got, r.cfg.Epoch)
+	if n.calls != 1 || got.Why != rooms.Moved || r.env.Epoch != 77 {
+		t.Errorf("started %d times, %+v, in epoch %d", n.calls, got, r.env.Epoch)
 	}
 }
 
@@ -147,28 +150,28 @@ func (s *starting) Start(_ rooms.Room, why rooms.Start) { s.calls++; s.why = why
 func TestBadBaggage(t *testing.T) {
 	st := open(t, &script{}, nil)
 	st.joins(st.a, 1)
-	st.All().Send([]byte("one"))
+	st.API().All().Send([]byte("one"))
 	body := st.saves()
 	good, err := st.Pack(st.now)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, spoil := range map[string]func(b *migrationState){
-		"format":        func(b *migrationState) { b.Format = 99 },
-		"log too short": func(b *migrationState) { b.Log = nil },
-		"log too long":  func(b *migrationState) { b.Floor = 9 },
-		"audience":      func(b *migrationState) { b.Log[0].Audience = 9 },
-		"listed":        func(b *migrationState) { b.Log[0].Named = 1 << 40 },
-		"negative":      func(b *migrationState) { b.Log[0].Named = -1 },
+	for name, spoil := range map[string]func(b *checkpoint.Migration){
+		"format":        func(b *checkpoint.Migration) { b.Format = 99 },
+		"log too short": func(b *checkpoint.Migration) { b.Log = nil },
+		"log too long":  func(b *checkpoint.Migration) { b.Floor = 9 },
+		"audience":      func(b *checkpoint.Migration) { b.Log[0].Audience = 9 },
+		"listed":        func(b *checkpoint.Migration) { b.Log[0].Named = 1 << 40 },
+		"negative":      func(b *checkpoint.Migration) { b.Log[0].Named = -1 },
 	} {
-		var b migrationState
-		if err := decMode.Unmarshal(good, &b); err != nil {
+		var b checkpoint.Migration
+		if err := codec.Decoding.Unmarshal(good, &b); err != nil {
 			t.Fatal(err)
 		}
 		spoil(&b)
 		cfg := st.cfg
 		cfg.Saved = body
-		if cfg.MigrationState, err = encMode.Marshal(b); err != nil {
+		if cfg.MigrationState, err = codec.Encoding.Marshal(b); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := Prepare(cfg, st.now); err == nil {
@@ -215,31 +218,15 @@ func TestLatestMessagesWaitForThoseWhoFollowAMove(t *testing.T) {
 	st := open(t, &script{}, nil)
 	st.joins(st.a, 1, 2)
 	next := st.moves(&script{})
-	next.All().Latest(7, []byte("replaced"))
-	next.All().Latest(7, []byte("all"))
-	next.AllBut(next.Member(1)).Latest(8, []byte("not one"))
-	next.Member(1).Latest(9, []byte("one"))
+	next.API().All().Latest(7, []byte("replaced"))
+	next.API().All().Latest(7, []byte("all"))
+	next.API().AllBut(next.API().Member(1)).Latest(8, []byte("not one"))
+	next.API().Member(1).Latest(9, []byte("one"))
 	next.attach(next.a, 1, 1, peer.WhyReattach, wire.Position{Epoch: 5})
 	next.want(next.a, "resumed:1.1@0#0(0,0)[0..0] all=key7:all all=key9:one")
 	next.attach(next.b, 2, 1, peer.WhyReattach, wire.Position{Epoch: 5})
 	next.want(next.b, "resumed:2.1@0#0(0,0)[0..0] all=key7:all all=key8:not one")
-	if next.unseen != nil || !next.followUntil.IsZero() {
-		t.Errorf("kept when all had followed: %+v", next.unseen)
-	}
-}
-
-func TestLatestMessagesKeptForAMoveAreBounded(t *testing.T) {
-	var u unseen
-	for i := range 3 * maxUnseen {
-		u.add(uint32(i), peer.ToAll, nil, make([]byte, 1))
-	}
-	if len(u.list) != maxUnseen {
-		t.Errorf("%d are kept", len(u.list))
-	}
-	for i := range 10 {
-		u.add(uint32(i), peer.ToAll, nil, make([]byte, maxUnseenBytes/4))
-	}
-	if u.bytes > maxUnseenBytes {
-		t.Errorf("%d bytes are kept", u.bytes)
+	if until := next.members.Out.FollowUntil(); until != 0 {
+		t.Errorf("followers are awaited until %v, although all have followed", until)
 	}
 }

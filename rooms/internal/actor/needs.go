@@ -1,6 +1,10 @@
 package actor
 
-import "time"
+import (
+	"time"
+
+	"github.com/limpet-games/limpet/rooms/internal/actor/part"
+)
 
 // Needs is what a room requires of its host. It is the only answer to whether
 // the room stays loaded, keeps its name, or must be started after a crash. The
@@ -30,82 +34,18 @@ type Needs struct {
 	Alarm, StoredAlarm time.Time
 }
 
-// needs is Needs in a form that fits into registers, because every step asks all parts several times.
-type needs struct {
-	flags                        need
-	resumeAt, alarm, storedAlarm instant
-}
-
-// need is a set of the flags of Needs.
-type need uint8
-
-const (
-	needInUse need = 1 << iota
-	needRunning
-	needUndecided
-	needOpen
-	needLingers
-	needDue
-	needUnsettled
-)
-
-// when returns n if ok is set, and otherwise the empty set.
-func (n need) when(ok bool) need {
-	if ok {
-		return n
-	}
-	return 0
-}
-
-// instant is a time in Unix nanoseconds, or 0 for the zero time.
-type instant int64
-
-func instantOf(t time.Time) instant {
-	if t.IsZero() {
-		return 0
-	}
-	return instant(max(1, t.UnixNano()))
-}
-
-// IsZero reports whether i is the zero time.
-func (i instant) IsZero() bool { return i == 0 }
-
-func (i instant) time() time.Time {
-	if i == 0 {
-		return time.Time{}
-	}
-	return time.Unix(0, int64(i))
-}
-
-func (i instant) earlier(j instant) instant {
-	if i == 0 || j != 0 && j < i {
-		return j
-	}
-	return i
-}
-
-// add adds the needs of a part.
-func (n *needs) add(p needs) {
-	if p.flags&needDue != 0 && (n.flags&needDue == 0 || p.resumeAt < n.resumeAt) {
-		n.resumeAt = p.resumeAt
-	}
-	n.flags |= p.flags
-	n.alarm, n.storedAlarm = n.alarm.earlier(p.alarm), n.storedAlarm.earlier(p.storedAlarm)
-}
-
 // Needs returns what the room and all its parts require. Times are room times.
 func (r *Room) Needs() Needs {
-	n := needs{flags: needInUse.when(len(r.members) > 0)}
-	r.eachPart(usedParts, func(p part) { n.add(p.needs()) })
+	n := part.Needs{Flags: part.InUse.When(r.members.Len() > 0)}
+	r.eachPart(nil, func(p part.Part) { n.Add(p.Needs()) })
 	// Only a running instance ends a closed room, and nobody may ask for it again.
-	if r.ending.on && (n.flags&(needOpen|needLingers) != 0 || r.ending.encoded) {
-		n.add(needs{flags: needDue})
+	if r.env.Closed() && (n.Has(part.Open|part.Lingers) || r.ending.Encoded()) {
+		n.Add(part.Needs{Flags: part.Due})
 	}
-	has := func(f need) bool { return n.flags&f != 0 }
 	return Needs{
-		InUse: has(needInUse), Running: has(needRunning), Undecided: has(needUndecided),
-		Open: has(needOpen | needLingers), Lingers: has(needLingers),
-		Due: has(needDue), ResumeAt: n.resumeAt.time(), Unsettled: has(needUnsettled),
-		Alarm: n.alarm.time(), StoredAlarm: n.storedAlarm.time(),
+		InUse: n.Has(part.InUse), Running: n.Has(part.Running), Undecided: n.Has(part.Undecided),
+		Open: n.Has(part.Open | part.Lingers), Lingers: n.Has(part.Lingers),
+		Due: n.Has(part.Due), ResumeAt: n.ResumeAt.Time(), Unsettled: n.Has(part.Unsettled),
+		Alarm: n.Alarm.Time(), StoredAlarm: n.StoredAlarm.Time(),
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
+	"github.com/limpet-games/limpet/rooms/internal/actor/poison"
 	"github.com/limpet-games/limpet/rooms/internal/kind/compat"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 )
@@ -21,7 +23,7 @@ func (rejectingBuild) Check(compat.Payload) compat.Verdict {
 func roomOfBuild(t *testing.T, id compat.ID) *Room {
 	b := builds{t: t, now: time.Now()}
 	b.run(payer(nil))
-	b.cfg.Builds = rejectingBuild(id)
+	b.env.Host.Builds = rejectingBuild(id)
 	return b.Room
 }
 
@@ -44,23 +46,10 @@ func TestReplyThatCannotBeKeptStaysWithItsTarget(t *testing.T) {
 	if e, held := r.mail.ScreenOutcome(sent, reply, false); !e.Skipped || held != "" {
 		t.Errorf("got %+v, held for %q; want it kept", e, held)
 	}
-	for (failedPart{r}).fits(rooms.MaxMessageBytes) {
-		failedPart{r}.keep(Poison{}, delivery{Kind: callTimer, Data: make([]byte, 32<<10)}, false)
+	for r.retry.Fits(rooms.MaxMessageBytes) {
+		r.retry.Keep(poison.ID{}, checkpoint.Delivery{Kind: poison.Timer, Data: make([]byte, 32<<10)}, false)
 	}
 	if _, held := r.mail.ScreenOutcome(sent, reply, false); held == "" {
 		t.Error("the reply is not held")
-	}
-}
-
-func TestKeptOutcomeSaysWhyItWaits(t *testing.T) {
-	f := failedPart{roomOfBuild(t, 7)}
-	f.keep(Poison{}, delivery{Kind: callReply, SentBy: 8}, false)
-	c := f.r.FailedCalls().Calls[0]
-	if !f.awaitsBuild(c) || c.Unreadable != "no place" {
-		t.Errorf("under another build: %+v", c)
-	}
-	f.r.cfg.Builds = rejectingBuild(8)
-	if f.awaitsBuild(c) || c.Unreadable != "" {
-		t.Errorf("under its author: %+v", c)
 	}
 }

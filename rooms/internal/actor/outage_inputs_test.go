@@ -9,6 +9,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/backlog"
+	"github.com/limpet-games/limpet/rooms/internal/actor/outage"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -18,19 +19,19 @@ func openQuiz(t *testing.T) *stage {
 	s.input = func(_ rooms.Room, m rooms.Member, _ []byte) { s.note("at:%v", rooms.SentTime(m).Sub(start)) }
 	st := open(t, s, func(c *Config) { c.HidesOutages = true })
 	st.joins(st.a, 1, 2)
-	st.SetTimer("question", time.Hour)
+	st.API().SetTimer("question", time.Hour)
 	st.sleep(10 * time.Second)
 	return st
 }
 
 func (st *stage) answers(id wire.MemberID) {
-	m := st.members[id]
-	st.Receive(st.now, backlog.Input{Port: m.port.Port, Who: m.who(), N: 1, Payload: []byte("a")})
+	m := st.members.Get(id)
+	st.Receive(st.now, backlog.Input{Port: m.Port(), Who: m.Who(), N: 1, Payload: []byte("a")})
 }
 
 func (st *stage) claims(id wire.MemberID, age time.Duration) {
-	m := st.members[id]
-	st.Ages(st.now, m.port.Port, m.who(), maps.All(map[wire.Input]time.Duration{1: age}))
+	m := st.members.Get(id)
+	st.Ages(st.now, m.Port(), m.Who(), maps.All(map[wire.Input]time.Duration{1: age}))
 }
 
 func (st *stage) wantLateCalls(want string) {
@@ -49,10 +50,10 @@ func TestAgeCountsForNothingWithoutAnOutage(t *testing.T) {
 
 func TestRoomAsksForAgesAfterAStoreOutage(t *testing.T) {
 	st := openQuiz(t)
-	st.Suspend(st.now)
+	st.Stalled(st.now, st.now)
 	st.now = st.now.Add(5 * time.Second)
 	st.a.took()
-	st.Suspend(st.now)
+	st.Stalled(st.now, st.now)
 	if frames := st.a.took(); strings.Count(frames, "timing:true") != 2 {
 		t.Fatalf("the room has sent %s", frames)
 	}
@@ -68,7 +69,7 @@ func TestRoomAsksForAgesAfterAStoreOutage(t *testing.T) {
 func TestMissingMemberDelaysInputsOnlyBriefly(t *testing.T) {
 	st := openQuiz(t)
 	st.PortLost(st.now, st.a)
-	st.attach(st.b, 1, st.members[1].gen, peer.WhyResume, wire.Position{Epoch: 5, Seq: st.seq})
+	st.attach(st.b, 1, st.members.Get(1).Gen, peer.WhyResume, wire.Position{Epoch: 5, Seq: st.env.Seq})
 	st.answers(1) // as an older client does
 	st.wantLateCalls("")
 	st.sleep(maxHold)
@@ -79,7 +80,7 @@ func TestHeldInputPrecedesItsSendersDisconnect(t *testing.T) {
 	st := openQuiz(t)
 	st.Stalled(st.now, st.now)
 	st.answers(1)
-	st.Detach(st.now, st.a, st.members[1].who())
+	st.Detach(st.now, st.a, st.members.Get(1).Who())
 	st.wantLateCalls("input:1:a at:10s dropped:1")
 }
 
@@ -94,10 +95,10 @@ func TestSecondCrashDoesNotRunTheTicksOfTheFirstOutage(t *testing.T) {
 		at := st.Clock(st.now).Add(down)
 		st = st.again(st.saves(), s, func(c *Config) { seamless(c); c.Age, c.Time = down, at })
 	}
-	st.RollCalled(nil)
-	st.attach(st.a, 1, st.members[1].gen, peer.WhyReattach, wire.Position{Epoch: 5})
+	st.Outage().RollCalled(nil)
+	st.attach(st.a, 1, st.members.Get(1).Gen, peer.WhyReattach, wire.Position{Epoch: 5})
 	st.sleep(2 * time.Second)
-	if n := st.TicksRun(); n == 0 || n > 60 {
+	if n := st.Ticks().Ran(); n == 0 || n > 60 {
 		t.Errorf("%d ticks have run, want at most those of the rewind and of two seconds", n)
 	}
 }
@@ -111,31 +112,31 @@ func TestMigrationDoesNotShortenTheWaitForAGateway(t *testing.T) {
 	}
 	next := st.again(st.saves(), &script{}, func(c *Config) { c.MigrationState = packed })
 	next.sleep(10 * time.Second)
-	if !next.Waits() {
+	if !next.Outage().Waits() {
 		t.Errorf("the room has given up: %s", next.s.took())
 	}
 }
 
 // rewoundStage returns a room of epoch 5 that starts again 10 s after its checkpoint.
-func rewoundStage(t *testing.T, s *script) (_ *stage, restarts func(Rewind) *stage) {
+func rewoundStage(t *testing.T, s *script) (_ *stage, restarts func(outage.Rewind) *stage) {
 	seamless := func(c *Config) {
 		c.HidesOutages, c.Kind.New = true, func() rooms.Handler { return ticking{s} }
 	}
 	first := open(t, s, seamless)
 	first.joins(first.a, 1)
 	saved := first.saves()
-	restarts = func(w Rewind) *stage {
+	restarts = func(w outage.Rewind) *stage {
 		st := first.again(saved, s, func(c *Config) { seamless(c); c.Age, c.Time, c.Rewind = 10*time.Second, start.Add(10*time.Second), w })
-		st.RollCalled(nil)
+		st.Outage().RollCalled(nil)
 		return st
 	}
-	return restarts(Rewind{}), restarts
+	return restarts(outage.Rewind{}), restarts
 }
 
 // returnsHavingSeen attaches member 1, which has seen an instance's state or message of 3 s after the checkpoint.
 func (st *stage) returnsHavingSeen(epoch wire.Epoch, state bool) {
 	a := peer.Attach{
-		Handle: 1, Member: 1, Generation: st.members[1].gen, Instance: wire.Instance{1}, Why: peer.WhyReattach,
+		Handle: 1, Member: 1, Generation: st.members.Get(1).Gen, Instance: wire.Instance{1}, Why: peer.WhyReattach,
 		Incarnation: 3, At: wire.Position{Epoch: epoch}, Sent: peer.MarkInput(0),
 	}
 	if state {
@@ -152,7 +153,7 @@ func TestOnlyTheCheckpointsInstanceShowsHowFarToRerun(t *testing.T) {
 			st, _ := rewoundStage(t, &script{})
 			st.returnsHavingSeen(epoch, state)
 			st.Tick(st.now)
-			if got := st.TicksRun(); got != want && got != want+1 {
+			if got := st.Ticks().Ran(); got != want && got != want+1 {
 				t.Errorf("epoch %d, by a state: %v: %d ticks, want %d", epoch, state, got, want)
 			}
 		}
@@ -168,10 +169,10 @@ func TestPanicInARerunLosesNoTickThatWasSeen(t *testing.T) {
 	if st.Failure() == nil {
 		t.Fatal("no panic")
 	}
-	st = restarts(st.Rewind())
+	st = restarts(st.Outage().Rewind())
 	st.returnsHavingSeen(6, true)
 	st.Tick(st.now)
-	if got := st.TicksRun(); got != 60 && got != 61 {
+	if got := st.Ticks().Ran(); got != 60 && got != 61 {
 		t.Errorf("%d ticks, want 60", got)
 	}
 }

@@ -1,6 +1,7 @@
 package actor
 
 import (
+	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/cluster/rollcall"
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/member"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -28,7 +30,7 @@ func openTurn(t *testing.T, hides bool) *stage {
 	s := &script{}
 	st := open(t, s, func(c *Config) { hidingOutages(s)(c); c.HidesOutages = hides })
 	st.joins(st.a, 1)
-	st.SetTimer("turn", time.Second)
+	st.API().SetTimer("turn", time.Second)
 	return st
 }
 
@@ -54,7 +56,7 @@ func (st *stage) wantAfterEchoes(want string) {
 	st.t.Helper()
 	for range 2 {
 		st.wantHeld()
-		st.Echo(st.now, st.a, st.members[1].who(), resendProbe)
+		st.Echo(st.now, st.a, st.members.Get(1).Who(), resendProbe)
 	}
 	st.sleep(0)
 	if calls := st.s.took(); calls != want {
@@ -73,21 +75,21 @@ func TestRoomWaitsAfterAStandstill(t *testing.T) {
 // Such a checkpoint does not say who was connected, and the attach of such a gateway has no input number.
 func TestRoomWaitsAfterACheckpointOfAnEarlierRelease(t *testing.T) {
 	st := openTurn(t, false).failsOver()
-	if _, ask := st.TakeRollCall(); !ask {
+	if _, ask := st.Outage().TakeRollCall(); !ask {
 		t.Fatal("no roll call")
 	}
 	st.wantHeld()
-	st.RollCalled([]rollcall.Member{{ID: 1, Generation: st.members[1].gen}})
+	st.Outage().RollCalled([]rollcall.Member{{ID: 1, Generation: st.members.Get(1).Gen}})
 	st.wantHeld()
-	st.attach(st.a, 1, st.members[1].gen, peer.WhyReattach, wire.Position{Epoch: 5})
+	st.attach(st.a, 1, st.members.Get(1).Gen, peer.WhyReattach, wire.Position{Epoch: 5})
 	st.wantAfterEchoes("recovered:10s timer:turn")
 }
 
 func TestCrashDuringAWaitAddsToTheOutage(t *testing.T) {
 	st := openTurn(t, true).failsOver().failsOver()
-	st.RollCalled([]rollcall.Member{{ID: 1, Generation: st.members[1].gen - 1, Left: true}}) // an earlier connection
+	st.Outage().RollCalled([]rollcall.Member{{ID: 1, Generation: st.members.Get(1).Gen - 1, Left: true}}) // an earlier connection
 	st.wantHeld()
-	st.attach(st.a, 1, st.members[1].gen, peer.WhyReattach, wire.Position{Epoch: 5})
+	st.attach(st.a, 1, st.members.Get(1).Gen, peer.WhyReattach, wire.Position{Epoch: 5})
 	st.wantAfterEchoes("recovered:20s timer:turn")
 }
 
@@ -108,7 +110,7 @@ func (st *stage) wantPauses(p *fakePort, want string) {
 
 // returns resumes a member that has nothing to resend.
 func (st *stage) returns(p *fakePort, id wire.MemberID) {
-	st.attach(p, id, st.members[id].gen, peer.WhyResume, wire.Position{})
+	st.attach(p, id, st.members.Get(id).Gen, peer.WhyResume, wire.Position{})
 	st.sleep(0)
 }
 
@@ -130,7 +132,10 @@ func TestMembersLearnOfAPauseThatLasts(t *testing.T) {
 
 func TestRoomWithoutAClockAnnouncesNoPause(t *testing.T) {
 	st := openTurn(t, true)
-	st.game.handler, st.game.ticker, st.timers = st.s, nil, nil
+	st.calls.Game.Handler, st.calls.Game.Ticker, st.env.Ticks.On = st.s, nil, false
+	for name := range maps.Collect(st.timers.Each) {
+		st.timers.StopTimer(name)
+	}
 	st.joins(st.b, 2)
 	st.PortLost(st.now, st.b)
 	st.sleep(time.Minute)
@@ -159,20 +164,20 @@ func TestSilentMemberHoldsUpNobody(t *testing.T) {
 	for _, restarts := range []bool{false, true} {
 		st := openTurn(t, true)
 		st.joins(st.a, 2)
-		st.Displaced(st.now, st.a, st.members[1].who(), false)
-		st.Displaced(st.now, st.a, st.members[2].who(), true)
+		st.Displaced(st.now, st.a, st.members.Get(1).Who(), false)
+		st.Displaced(st.now, st.a, st.members.Get(2).Who(), true)
 		st.sleep(10 * time.Second)
 		if restarts {
 			st = st.failsOver()
-			st.RollCalled(nil)
+			st.Outage().RollCalled(nil)
 		}
 		st.wantHeld()
 		st.returns(st.b, 1)
-		if st.Waits() {
+		if st.Outage().Waits() {
 			t.Errorf("restarts %v: the room waits for the silent member", restarts)
 		}
-		st.sleep(followTimeout - time.Millisecond)
-		if !restarts && !st.members[2].Connected() {
+		st.sleep(member.FollowTimeout - time.Millisecond)
+		if !restarts && !st.members.Get(2).Connected() {
 			t.Error("the silent member had no time to return")
 		}
 		st.sleep(time.Millisecond)
@@ -186,12 +191,12 @@ func TestReplacedConnectionPausesNobody(t *testing.T) {
 	st := openTurn(t, true)
 	st.joins(st.b, 2)
 	st.s.took()
-	old := st.members[1].who()
-	st.attach(st.b, 1, old.Generation, peer.WhyResume, wire.Position{Epoch: 5, Seq: st.seq})
+	old := st.members.Get(1).Who()
+	st.attach(st.b, 1, old.Generation, peer.WhyResume, wire.Position{Epoch: 5, Seq: st.env.Seq})
 	st.Detach(st.now, st.a, old) // each way in which the old connection's end can arrive
 	st.Displaced(st.now, st.a, old, false)
 	st.PortLost(st.now, st.a)
-	if calls := st.s.took(); st.Waits() || calls != "" {
-		t.Errorf("waits: %v, calls %q", st.Waits(), calls)
+	if calls := st.s.took(); st.Outage().Waits() || calls != "" {
+		t.Errorf("waits: %v, calls %q", st.Outage().Waits(), calls)
 	}
 }

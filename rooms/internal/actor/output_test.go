@@ -9,6 +9,8 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/member"
+	"github.com/limpet-games/limpet/rooms/internal/actor/record"
 	"github.com/limpet-games/limpet/rooms/internal/actor/stream"
 	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
@@ -19,23 +21,23 @@ func TestAudienceIsSaidInTheShortestForm(t *testing.T) {
 	st.joins(st.a, 1, 2, 3)
 	st.joins(st.b, 4)
 	ms := map[int]rooms.Member{}
-	for m := range st.Members {
+	for m := range st.API().Members {
 		ms[int(m.ID())] = m
 	}
 	for i, tc := range []struct {
 		to   rooms.Audience
 		a, b string
 	}{
-		{st.All(), "all", "all"},
-		{st.AllBut(ms[2]), "but+2", "all"},
-		{st.AllBut(ms[4]), "all", ""},
-		{st.AllBut(nil), "all", "all"},
+		{st.API().All(), "all", "all"},
+		{st.API().AllBut(ms[2]), "but+2", "all"},
+		{st.API().AllBut(ms[4]), "all", ""},
+		{st.API().AllBut(nil), "all", "all"},
 		{ms[1], "only+1", ""},
 		{ms[4], "", "all"},
-		{st.Only(ms[1]), "only+1", ""},
-		{st.Only(ms[1], ms[1], ms[4]), "only+1", "all"},
-		{st.Only(ms[3], ms[1]), "but+2", ""},
-		{st.Only(ms[1], ms[2], ms[3]), "all", ""},
+		{st.API().Only(ms[1]), "only+1", ""},
+		{st.API().Only(ms[1], ms[1], ms[4]), "only+1", "all"},
+		{st.API().Only(ms[3], ms[1]), "but+2", ""},
+		{st.API().Only(ms[1], ms[2], ms[3]), "all", ""},
 	} {
 		tc.to.Send([]byte("x"))
 		for p, want := range map[*fakePort]string{st.a: tc.a, st.b: tc.b} {
@@ -45,29 +47,29 @@ func TestAudienceIsSaidInTheShortestForm(t *testing.T) {
 			st.want(p, want)
 		}
 	}
-	st.Only().Send([]byte("x"))
-	st.All().Send([]byte("y"))
+	st.API().Only().Send([]byte("x"))
+	st.API().All().Send([]byte("y"))
 	st.want(st.b, "all=11:y")
 }
 
 func TestRemovedMembersGetNothingMore(t *testing.T) {
 	st := open(t, &script{}, nil)
 	st.joins(st.a, 1, 2, 3)
-	one, two, three := st.Member(1), st.Member(2), st.Member(3)
-	st.Kick(one, "bye")
-	st.All().Send([]byte("a"))
-	st.AllBut(two).Send([]byte("b"))
-	st.Only(two, three).Send([]byte("c"))
+	one, two, three := st.API().Member(1), st.API().Member(2), st.API().Member(3)
+	st.API().Kick(one, "bye")
+	st.API().All().Send([]byte("a"))
+	st.API().AllBut(two).Send([]byte("b"))
+	st.API().Only(two, three).Send([]byte("c"))
 	two.Send([]byte("d"))
 	one.Send([]byte("never"))
-	st.Only(one, two).Ephemeral([]byte("e"))
+	st.API().Only(one, two).Ephemeral([]byte("e"))
 	st.want(st.a, "but+1=1:a but+1+2=2:b but+1=3:c only+2=4:d only+2=~e")
-	if st.Member(1) != nil || st.Len() != 2 {
+	if st.API().Member(1) != nil || st.Roster().Len() != 2 {
 		t.Errorf("the kicked one is still a member")
 	}
 	st.saves()
 	st.want(st.a, "left:1.1:kicked:bye")
-	st.All().Send([]byte("f"))
+	st.API().All().Send([]byte("f"))
 	st.want(st.a, "all=5:f")
 }
 
@@ -76,13 +78,13 @@ func TestDroppedMembersCount(t *testing.T) {
 	st.joins(st.a, 1, 2)
 	st.PortDown(st.now, st.a)
 	st.called("dropped:1 dropped:2")
-	st.All().Send([]byte("x"))
-	st.Member(1).Send([]byte("y"))
-	st.Member(1).Latest(1, []byte("z"))
+	st.API().All().Send([]byte("x"))
+	st.API().Member(1).Send([]byte("y"))
+	st.API().Member(1).Latest(1, []byte("z"))
 	st.want(st.a, "")
 	st.attach(st.b, 1, 1, peer.WhyReattach, wire.Position{Epoch: 5})
 	st.want(st.b, "resumed:1.1@0#0(0,0)[0..0] all=1:x all=2:y")
-	if n := st.members[2].count(); n != 1 {
+	if n := st.members.Get(2).Count(); n != 1 {
 		t.Errorf("member 2 has a count of %d, want 1", n)
 	}
 }
@@ -90,11 +92,11 @@ func TestDroppedMembersCount(t *testing.T) {
 func TestOversizeIsDropped(t *testing.T) {
 	st := open(t, &script{}, nil)
 	st.joins(st.a, 1)
-	st.All().Send(make([]byte, wire.MaxPayload+1))
-	if st.a.took(); st.Oversize() != 1 || st.seq != 0 {
-		t.Errorf("%d dropped, sequence %d", st.Oversize(), st.seq)
+	st.API().All().Send(make([]byte, wire.MaxPayload+1))
+	if st.a.took(); st.Roster().Out.Oversize() != 1 || st.env.Seq != 0 {
+		t.Errorf("%d dropped, sequence %d", st.Roster().Out.Oversize(), st.env.Seq)
 	}
-	st.All().Send(make([]byte, wire.MaxPayload))
+	st.API().All().Send(make([]byte, wire.MaxPayload))
 	if len(st.a.took()) == 0 {
 		t.Errorf("a message at the limit was dropped")
 	}
@@ -127,10 +129,10 @@ func TestOversizeIsReportedToItsAudience(t *testing.T) {
 	s.join = nil
 	join(4)
 	check("the next Join")
-	st.AllBut(st.Member(2)).Latest(1, big)
+	st.API().AllBut(st.API().Member(2)).Latest(1, big)
 	check("AllBut", 1, 3, 4)
-	if st.Len() != 4 {
-		t.Errorf("%d members remain", st.Len())
+	if st.Roster().Len() != 4 {
+		t.Errorf("%d members remain", st.Roster().Len())
 	}
 }
 
@@ -141,11 +143,11 @@ func TestFewAreLeftOutByName(t *testing.T) {
 		st.joins(st.a, id+1)
 	}
 	for id := range rooms.MemberID(200) {
-		st.Kick(st.Member(id+1), "out")
+		st.API().Kick(st.API().Member(id+1), "out")
 	}
-	st.All().Send([]byte("x"))
-	st.Only(slices.Collect(st.Members)[:80]...).Send([]byte("y"))
-	st.AllBut(st.Member(300)).Send([]byte("z"))
+	st.API().All().Send([]byte("x"))
+	st.API().Only(slices.Collect(st.API().Members)[:80]...).Send([]byte("y"))
+	st.API().AllBut(st.API().Member(300)).Send([]byte("z"))
 	for i, want := range []int{100, 80, 99} {
 		if got := st.a.got[i]; !strings.HasPrefix(got, "only+") || strings.Count(got, "+") != want {
 			t.Errorf("message %d went to %s, want %d by name", i, got, want)
@@ -153,7 +155,7 @@ func TestFewAreLeftOutByName(t *testing.T) {
 	}
 	st.saves()
 	st.a.took()
-	st.AllBut(st.Member(300)).Send([]byte("z"))
+	st.API().AllBut(st.API().Member(300)).Send([]byte("z"))
 	st.want(st.a, "but+300=4:z")
 }
 
@@ -161,10 +163,10 @@ func TestFewAreLeftOutByName(t *testing.T) {
 func TestNamesOfMany(t *testing.T) {
 	st := open(t, &script{}, func(c *Config) { c.Kind.MaxMembers = 100_000 })
 	st.joins(st.a, 1)
-	q, ids := st.out.port(st.a), make([]wire.MemberID, 2*stream.MaxListed+5)
+	ids := make([]wire.MemberID, 2*stream.MaxListed+5)
 	f := wire.Message{Type: wire.TypeLatest}
-	st.out.Frame = f.Append(nil)
-	st.out.Send(q.Port, q.Handle, peer.ToOnly, ids)
+	st.members.Out.Frame = f.Append(nil)
+	st.members.Out.Send(st.a, st.a.handle, peer.ToOnly, ids)
 	if len(st.a.got) != 3 || strings.Count(strings.Join(st.a.got, ""), "+") != len(ids) {
 		t.Errorf("%d frames name %d of %d", len(st.a.got), strings.Count(strings.Join(st.a.got, ""), "+"), len(ids))
 	}
@@ -215,20 +217,20 @@ func (*still) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
 
 func TestHotPathsDoNotAllocate(t *testing.T) {
 	r, ports := crowd(t, 2, 50)
-	var one, two rooms.Member = r.Member(1), r.Member(2)
-	some := r.Only(one, two, r.Member(60))
+	var one, two rooms.Member = r.API().Member(1), r.API().Member(2)
+	some := r.API().Only(one, two, r.API().Member(60))
 	payload := make([]byte, 256)
 	now, n := start, wire.Input(0)
 	w := peer.Who{Member: 1, Generation: 1}
 	for name, do := range map[string]func(){
-		"send to all":         func() { r.All().Send(payload) },
-		"send to all but one": func() { r.AllBut(one).Send(payload) },
+		"send to all":         func() { r.API().All().Send(payload) },
+		"send to all but one": func() { r.API().AllBut(one).Send(payload) },
 		"send to one":         func() { two.Send(payload) },
 		"send to some":        func() { some.Send(payload) },
-		"latest to all":       func() { r.All().Latest(1, payload) },
-		"ephemeral to all":    func() { r.All().Ephemeral(payload) },
+		"latest to all":       func() { r.API().All().Latest(1, payload) },
+		"ephemeral to all":    func() { r.API().All().Ephemeral(payload) },
 		"input and its ack": func() {
-			now, n = now.Add(ackEvery), n+1
+			now, n = now.Add(member.AckEvery), n+1
 			r.Input(now, ports[0], w, n, payload)
 			r.Flush(now)
 		},
@@ -236,12 +238,12 @@ func TestHotPathsDoNotAllocate(t *testing.T) {
 		"input and a checkpoint": func() {
 			n++
 			r.Input(now, ports[0], w, n, payload)
-			c, err := r.EncodeFor(func([]byte, CheckpointMark) error { return nil })
+			c, err := r.Encoder().EncodeFor(func([]byte, record.Mark) error { return nil })
 			if err != nil {
 				t.Fatal(err)
 			}
 			r.Saved(now, c)
-			now = now.Add(ackEvery)
+			now = now.Add(member.AckEvery)
 			r.Flush(now)
 		},
 	} {
@@ -259,7 +261,7 @@ func TestHotPathsDoNotAllocate(t *testing.T) {
 
 func TestBroadcastIsSentOncePerPort(t *testing.T) {
 	r, ports := crowd(t, 3, 20)
-	r.All().Send([]byte("x"))
+	r.API().All().Send([]byte("x"))
 	for _, p := range ports {
 		if p.frames != 1 {
 			t.Errorf("port %d got %d frames", p.handle, p.frames)
@@ -274,7 +276,7 @@ func BenchmarkBroadcast(b *testing.B) {
 			payload := make([]byte, 256)
 			b.ReportAllocs()
 			for b.Loop() {
-				r.All().Send(payload)
+				r.API().All().Send(payload)
 			}
 		})
 	}
@@ -285,7 +287,7 @@ func BenchmarkSendToEach(b *testing.B) {
 	payload := make([]byte, 64)
 	b.ReportAllocs()
 	for b.Loop() {
-		for m := range r.Members {
+		for m := range r.API().Members {
 			m.Latest(1, payload)
 		}
 	}
@@ -306,7 +308,7 @@ func BenchmarkEncode(b *testing.B) {
 	r, _ := crowd(b, 2, 25)
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, _, err := r.Encode(); err != nil {
+		if _, _, err := r.Encoder().Encode(); err != nil {
 			b.Fatal(err)
 		}
 	}

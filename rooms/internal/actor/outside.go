@@ -4,42 +4,17 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms/internal/actor/admit"
+	"github.com/limpet-games/limpet/rooms/internal/actor/part"
 	"github.com/limpet-games/limpet/rooms/internal/actor/task"
 	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
-	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/wire"
 )
 
-// Outside does the work that a room cannot do itself. A host implements it. Its
-// methods must neither block nor call the room: each result arrives in a later
-// event, through Room.Finish.
-type Outside interface {
-	// RunTask runs an attempt. Its result is a TaskResult.
-	RunTask(task.Attempt)
-	// Admit runs an application. Its result is an AdmitResult.
-	Admit(*admit.Application)
-	// Read runs a reading, whose lookups come from this room. It has no Result.
-	Read(route.Reading)
-	// RequestSeats passes a request to its room's ReserveSeats. Its result is a SeatResult.
-	RequestSeats(transfer.SeatRequest)
-	// FindTarget finds or creates a room. Its result is a TargetResult.
-	FindTarget(transfer.TargetRequest)
-	// Send carries a packet to its room, where it is Received. It may be lost.
-	Send(*mail.Packet)
-}
-
-// Prober is an Outside that can look for a transfer's target without creating a room.
-type Prober interface {
-	// Probe is like FindTarget, for a request with [transfer.TargetRequest.Probe].
-	Probe(transfer.TargetRequest)
-}
-
-// Dispatch asks o for all work that is due. Call it after each batch of events:
-// after Entries, and before Urgent.
-func (r *Room) Dispatch(now time.Time, o Outside) {
-	if r.passTo(now) && !(journalPart{r}).holdsWork() {
-		r.eachPart(usedParts, func(p part) { p.dispatch(o) })
+// Dispatch asks o for all work that is due. Call it after each batch of events: after the journal's write, and before Urgent.
+func (r *Room) Dispatch(now time.Time, o part.Outside) {
+	if r.passTo(now) && !r.recovery.HoldsWork() {
+		r.eachPart(nil, func(p part.Part) { p.Dispatch(o) })
 	}
 }
 
@@ -56,7 +31,7 @@ func (r *Room) Finish(now time.Time, result Result) {
 // TaskResult is the result of Outside.RunTask.
 type TaskResult task.Outcome
 
-func (t TaskResult) apply(r *Room) { taskPart{r}.finish(task.Outcome(t)) }
+func (t TaskResult) apply(r *Room) { r.tasks.finish(task.Outcome(t)) }
 
 // AdmitResult is the result of Outside.Admit.
 type AdmitResult struct {
@@ -65,7 +40,7 @@ type AdmitResult struct {
 	Err         error
 }
 
-func (a AdmitResult) apply(r *Room) { r.admissions.Finish(a.Application, a.Data, a.Err) }
+func (a AdmitResult) apply(r *Room) { r.admitting.queue.Finish(a.Application, a.Data, a.Err) }
 
 // SeatResult is the result of Outside.RequestSeats.
 type SeatResult struct {
@@ -74,7 +49,10 @@ type SeatResult struct {
 	Err      error
 }
 
-func (s SeatResult) apply(r *Room) { r.ownTransfers().out.FinishSeats(s.Request, s.Response, s.Err) }
+func (s SeatResult) apply(r *Room) {
+	r.ownTravel()
+	r.members.Transit.Out.FinishSeats(s.Request, s.Response, s.Err)
+}
 
 // TargetResult is the result of Outside.FindTarget.
 type TargetResult struct {
@@ -87,12 +65,12 @@ type TargetResult struct {
 
 func (t TargetResult) apply(r *Room) {
 	if t.Incarnation != 0 {
-		r.messaging().box.Expect(mail.Address{Room: t.Room, Incarnation: t.Incarnation})
+		r.ownMail().Box().Expect(mail.Address{Room: t.Room, Incarnation: t.Incarnation})
 	}
-	r.transfers.out.FinishTarget(t.Request, t.Room, t.Err)
+	r.members.Transit.Out.FinishTarget(t.Request, t.Room, t.Err)
 }
 
 // Received is the result of another room's Outside.Send.
 type Received struct{ Packet *mail.Packet }
 
-func (p Received) apply(r *Room) { r.messaging().box.Handle(p.Packet) }
+func (p Received) apply(r *Room) { r.ownMail().Box().Handle(p.Packet) }

@@ -1,109 +1,149 @@
 package actor
 
 import (
-	"time"
-
-	"github.com/limpet-games/limpet/internal/base/peer"
-	"github.com/limpet-games/limpet/wire"
+	"github.com/limpet-games/limpet/rooms/internal/actor/admit"
+	"github.com/limpet-games/limpet/rooms/internal/actor/barrier"
+	"github.com/limpet-games/limpet/rooms/internal/actor/call"
+	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
+	"github.com/limpet-games/limpet/rooms/internal/actor/command"
+	"github.com/limpet-games/limpet/rooms/internal/actor/ending"
+	"github.com/limpet-games/limpet/rooms/internal/actor/lag"
+	"github.com/limpet-games/limpet/rooms/internal/actor/lifetime"
+	"github.com/limpet-games/limpet/rooms/internal/actor/messaging"
+	"github.com/limpet-games/limpet/rooms/internal/actor/outage"
+	"github.com/limpet-games/limpet/rooms/internal/actor/part"
+	"github.com/limpet-games/limpet/rooms/internal/actor/record"
+	"github.com/limpet-games/limpet/rooms/internal/actor/request"
+	"github.com/limpet-games/limpet/rooms/internal/actor/retry"
+	"github.com/limpet-games/limpet/rooms/internal/actor/seating"
+	"github.com/limpet-games/limpet/rooms/internal/actor/timer"
+	"github.com/limpet-games/limpet/rooms/internal/actor/travel"
 )
 
-// part is a feature of a room. Its methods are all the points at which a feature
-// takes part in the room's life, so that none can be forgotten. Except for restore
-// and stored, they are called only for the parts that the room uses.
-type part interface {
-	// needs returns what the part requires of the host.
-	needs() needs
-	// next returns the room time at which the part must run again, or zero.
-	next() time.Time
-
-	// tick is called before timers and ticks run.
-	tick()
-	// flush ends a batch of events. It may call the handler.
-	flush()
-	// dispatch asks for the outside work that is due.
-	dispatch(Outside)
-
-	// forget drops what the part holds for a member that has been removed.
-	forget(wire.MemberID)
-	// disconnect is called when the connection w has closed without having a member,
-	// or with a nil w when the whole port is gone.
-	disconnect(p Port, w *peer.Who)
-	// close is called when the room closes, while it still has its members.
-	close()
-
-	// markJournal is called before the host takes the journal's new entries. It
-	// adds one that makes builds without the part reject the journal.
-	markJournal()
-	// save adds the part to a checkpoint, with the format that it requires.
-	save(*saved)
-	// restore loads what save has added. The members are restored, and the timers
-	// and the handler's state are not.
-	restore(*saved) error
-	// stored is like needs, for a room that is not loaded. It must not use the room.
-	stored(s *saved, journal [][]byte) needs
-}
-
-// eachPart calls f for the parts that the room uses, or for all of them. It is the
-// only list of parts. A part may rely on those before it having had their turn.
-func (r *Room) eachPart(all bool, f func(part)) {
-	if all || r.dealsWithOutages() {
-		f(outages{r})
+// eachPart calls f for the parts that the room uses. It is the only list of parts. A part may rely on those before it having
+// had their turn.
+//
+// b is nil unless the room is being restored from it. The parts that may have something in b then count as used.
+func (r *Room) eachPart(b *checkpoint.Body, f func(part.Part)) {
+	restores := b != nil
+	if restores || r.outage.InUse() {
+		f(&r.outage)
 	}
-	if all || r.journaled != nil {
-		f(journalPart{r})
+	if r.recovery != nil {
+		f(r.recovery)
 	}
-	if all || r.failed != nil {
-		f(failedPart{r})
+	if restores || r.retry.InUse() {
+		f(&r.retry)
 	}
-	if all || r.share != nil {
-		f(sharePart{r})
+	if r.sharing != nil {
+		f(r.sharing)
 	}
-	if all || r.feed != nil {
-		f(spectatorPart{r})
+	if r.spectating != nil {
+		f(r.spectating)
 	}
-	if all || r.lag != nil {
-		f(lagPart{r})
+	if r.lag != nil {
+		f(r.lag)
 	}
-	if all || r.transfers != &noTransfers {
-		f(transferPart{r})
+	if r.travel != nil || restores && travel.IsIn(b) {
+		f(r.ownTravel())
 	}
-	if all || r.admissions != nil {
-		f(admissionPart{r})
+	if r.admitting != nil {
+		f(r.admitting)
 	}
-	if all || r.mail != nil {
-		f(messagePart{r})
+	if restores && b.Messages != nil || !restores && r.mail != nil {
+		f(r.ownMail())
 	}
-	if all || r.tasks != nil {
-		f(taskPart{r})
+	if r.tasks != nil || restores && b.Tasks != nil {
+		f(r.ownTasks())
 	}
-	if all || r.alarms != nil {
-		f(alarmPart{r})
+	if restores || r.timers.InUse() {
+		f(&r.timers)
 	}
-	if all || r.receipts != nil {
-		f(receiptPart{r})
+	if restores || r.commands.InUse() {
+		f(&r.commands)
 	}
-	if all || r.runsUntil != 0 {
-		f(lastingPart{r})
+	if restores || r.lifetime.InUse() {
+		f(&r.lifetime)
+	}
+	if restores || r.responses.InUse() {
+		f(&r.responses)
 	}
 }
 
-// dealsWithOutages reports whether the room uses the part outages.
-func (r *Room) dealsWithOutages() bool {
-	hasHadOutage, expectsFollowers := r.outage != nil, !r.followUntil.IsZero()
-	return r.cfg.HidesOutages || hasHadOutage || expectsFollowers
+// storedNeeds has the Needs of a room that is not loaded, for each part that makes a host start such a room.
+var storedNeeds = []func(b *checkpoint.Body, journal [][]byte) part.Needs{
+	retry.StoredNeeds, travel.StoredNeeds, messaging.StoredNeeds, storedTasks, timer.StoredNeeds, lifetime.StoredNeeds,
 }
 
-// The first argument of eachPart.
-const allParts, usedParts = true, false
+// openParts makes what every room has, and the parts that its kind asks for.
+func (r *Room) openParts(cfg *Config) (err error) {
+	e, members := &r.env, &r.members
+	members.Open(e, link{r})
+	r.api = handlerRoom{API: members.API(), Set: &r.timers, Seating: &r.seating, r: r}
+	r.calls = call.New(e, members, call.Config{Room: &r.api, Watcher: cfg.Calls, Survived: cfg.Survived, Cooldowns: cfg.Cooldowns})
+	if e.Share, err = r.calls.Game.MakeShared(e.Kind); err != nil {
+		return err
+	}
+	e.Ticks.On = r.calls.Game.Ticker != nil
 
-// partRoom is a room as the packages of its parts see it. Each has an interface
-// of its own, which a type that embeds partRoom implements.
-type partRoom struct{ *Room }
+	r.seating = seating.New(e, members)
+	r.ending = ending.New(e)
+	r.barriers = barrier.NewQueue(e, r.calls)
+	r.encoder = record.NewEncoder(e, r.calls, members, &r.ending, link{r})
+	r.retry = retry.New(e, r.calls, &r.ending, link{r})
+	r.timers = timer.NewSet(e, r.calls, &r.retry)
+	r.outage = outage.NewPart(e, r.calls, members, &r.timers, link{r})
+	r.lifetime = lifetime.New(e, members)
+	r.commands = command.New(e, r.calls, &r.ending, &r.lifetime)
+	r.responses = request.New(e, members)
 
-// Wall returns the time on the room's clock. Now may be behind it.
-func (r partRoom) Wall() time.Time { return r.wall }
+	if e.Kind.MaxRewind > 0 {
+		r.lag = lag.New(e, members)
+	}
+	if len(e.Kind.Tasks) > 0 {
+		r.ownTasks()
+	}
+	if e.Kind.MaxSpectators > 0 {
+		r.spectating = newSpectating(e, members, &r.ending)
+	}
+	if e.Share != nil {
+		r.sharing = newSharing(e, r.calls, members, &r.lifetime, &r.encoder)
+	}
+	return nil
+}
 
-// Now is like Room.Now, but does not stand still.
-func (r partRoom) Now() time.Time { return r.now.UTC() }
+// The following methods return a part, which they make if the room has not used it yet.
 
-func (r partRoom) Closed() bool { return r.ending.on }
+func (r *Room) ownMail() *messaging.Part {
+	if r.mail == nil {
+		r.mail = messaging.New(&r.env, r.calls, &r.members, messaging.Config{
+			Offers: func() messaging.Offers { return r.ownTravel() }, Retry: &r.retry, Responses: &r.responses,
+			Ending: &r.ending, Lifetime: &r.lifetime, Users: &r.seating, AwaitsMessage: r.awaitsMessage,
+		})
+	}
+	return r.mail
+}
+
+func (r *Room) ownTravel() *travel.Part {
+	if r.travel == nil {
+		r.travel = travel.New(&r.env, r.calls, &r.members, travel.Config{
+			Room: link{r}, Seating: &r.seating, Responses: &r.responses, Retry: &r.retry, Receipts: &r.commands,
+			Messages: r.ownMail, Admissions: func() *admit.Queue { return r.ownAdmitting().queue },
+		})
+	}
+	return r.travel
+}
+
+func (r *Room) ownAdmitting() *admitting {
+	if r.admitting == nil {
+		r.admitting = newAdmitting(&r.env, &r.members, &r.seating, link{r})
+	}
+	return r.admitting
+}
+
+func (r *Room) ownTasks() *tasking {
+	if r.tasks == nil {
+		r.tasks = newTasking(&r.env, r.calls, &r.members.Out, &r.retry)
+	}
+	return r.tasks
+}

@@ -143,7 +143,7 @@ func (p *player) onRefused(code wire.Code) {
 	switch code {
 	case wire.CodeBusy, wire.CodeRoomFull, wire.CodeNone:
 	case wire.CodeReplaced:
-		p.w.t.Fatalf("player %d with token %d was refused as replaced, record %+v", p.i, p.token, p.w.room.members[p.id])
+		p.w.t.Fatalf("player %d with token %d was refused as replaced, record %+v", p.i, p.token, p.w.room.members.Get(p.id))
 	case wire.CodeKicked, wire.CodeGraceOver, wire.CodeLeft:
 		p.end()
 	default:

@@ -11,6 +11,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/poison"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -58,13 +59,13 @@ func TestCallsThatFailAreLeftOut(t *testing.T) {
 				st := open(t, s, func(c *Config) { c.Kind.Durability, c.Kind.Grace = durability, 10*time.Second })
 				st.joins(st.a, 1, 2)
 				if name == "timer" {
-					st.SetTimer("round", 5*time.Second)
+					st.API().SetTimer("round", 5*time.Second)
 				}
 				st.Detach(st.now, st.a, peer.Who{Member: 1, Generation: 1})
 				body := st.saves()
 				f.set(s)
 				f.do(st)
-				p, ok := st.Poisoned()
+				p, ok := st.Calls().Poisoned()
 				if st.Failure() == nil || !ok || p.Call() != f.call {
 					t.Fatalf("the room failed with %v in %q %v", st.Failure(), p.Call(), ok)
 				}
@@ -72,7 +73,7 @@ func TestCallsThatFailAreLeftOut(t *testing.T) {
 				for range 2 { // the second copy has it from the first one's checkpoint
 					next := &script{}
 					f.set(next)
-					st = st.again(body, next, func(c *Config) { c.Poisoned, c.Log = []Poison{p}, logTo(&said) })
+					st = st.again(body, next, func(c *Config) { c.Poisoned, c.Log = []poison.ID{p}, logTo(&said) })
 					st.now = st.now.Add(time.Second)
 					body = st.saves()
 					f.do(st)
@@ -80,7 +81,7 @@ func TestCallsThatFailAreLeftOut(t *testing.T) {
 						t.Fatalf("it fails again: %v", err)
 					}
 					st.input(st.a, 2, 1, 1, "x")
-					p = Poison{Member: 99}
+					p = poison.ID{Member: 99}
 				}
 				if !strings.Contains(said.String(), "call="+f.call) || name == "timer" && !strings.Contains(said.String(), "name=round") {
 					t.Errorf("the log does not name the call:\n%s", said.String())
@@ -92,7 +93,7 @@ func TestCallsThatFailAreLeftOut(t *testing.T) {
 
 // reconnect makes a member drop and come back.
 func (st *stage) reconnect(id wire.MemberID) {
-	gen := st.members[id].gen
+	gen := st.members.Get(id).Gen
 	st.Detach(st.now, st.a, peer.Who{Handle: st.a.handle, Member: id, Generation: gen})
 	st.attach(st.a, id, gen, peer.WhyResume, wire.Position{})
 }
@@ -125,7 +126,7 @@ func TestCallsThatKeepFailing(t *testing.T) {
 				fails := 0
 				for n := 1; n <= 9; n++ {
 					j.reconnect(10)
-					j.input(j.a, 10, j.members[10].gen, wire.Input(n), "")
+					j.input(j.a, 10, j.members.Get(10).Gen, wire.Input(n), "")
 					if j.reconnect(tc.member(n)); j.Failure() == nil {
 						continue
 					}
@@ -156,7 +157,7 @@ func TestReplaysLeaveCallsOut(t *testing.T) {
 			s := &script{}
 			f.set(s)
 			st := open(t, s, func(c *Config) { c.Kind.Durability, c.Kind.Grace = rooms.Journal(), 10*time.Second })
-			body, cut, err := st.Encode()
+			body, cut, err := st.Encoder().Encode()
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -168,19 +169,19 @@ func TestReplaysLeaveCallsOut(t *testing.T) {
 			keep()
 			entries = nil // the checkpoint has them
 			st.joins(st.a, 1, 2)
-			st.SetTimer("round", 5*time.Second)
+			st.API().SetTimer("round", 5*time.Second)
 			st.Detach(st.now, st.a, peer.Who{Member: 1, Generation: 1})
 			f.do(st)
 			keep()
-			p, ok := st.Poisoned()
+			p, ok := st.Calls().Poisoned()
 			if st.Failure() == nil || p.Call() != f.call {
 				t.Fatalf("the room failed with %v in %q %v", st.Failure(), p.Call(), ok)
 			}
 			for range 2 {
 				next := &script{}
 				f.set(next)
-				st = st.again(body, next, func(c *Config) { c.Poisoned, c.Journal, c.JournalBase = []Poison{p}, entries, cut.Journal() })
-				if why := st.Diverged(); why != "" || st.members[2] == nil {
+				st = st.again(body, next, func(c *Config) { c.Poisoned, c.Journal, c.JournalBase = []poison.ID{p}, entries, cut.Journal() })
+				if why := st.Recovery().Diverged(); why != "" || st.members.Get(2) == nil {
 					t.Fatalf("the replay went another way: %s", why)
 				}
 				keep()
@@ -195,7 +196,7 @@ type journaled struct {
 	body    []byte // the checkpoint before entries
 	base    uint64
 	entries [][]byte
-	known   []Poison
+	known   []poison.ID
 }
 
 // openJournaled opens a journaled room of the build "v1", with a first checkpoint.
@@ -212,8 +213,8 @@ func openJournaled(t *testing.T, s *script, change func(*Config)) *journaled {
 // restart replaces a room that has failed, as a host does.
 func (j *journaled) restart() {
 	j.t.Helper()
-	p, ok := j.Poisoned()
-	if !ok || !j.Settles(p) {
+	p, ok := j.Calls().Poisoned()
+	if !ok || !j.Calls().Settles(p) {
 		j.t.Fatalf("the failure in %q would count toward a quarantine", p.Call())
 	}
 	j.known = append(j.known, p)
@@ -224,13 +225,13 @@ func (j *journaled) restart() {
 func (j *journaled) keep() {
 	_, more := j.Entries()
 	j.entries = append(j.entries, more...)
-	j.Appended(j.now, j.Recorded())
+	j.Appended(j.now, j.Commit().LastEntry())
 }
 
 func (j *journaled) checkpoint() {
 	j.t.Helper()
 	j.keep()
-	body, cut, err := j.Encode()
+	body, cut, err := j.Encoder().Encode()
 	if err != nil {
 		j.t.Fatal(err)
 	}
@@ -248,29 +249,29 @@ func (j *journaled) replayed(offline bool) (next *stage, sum uint64) {
 		c.Kind.New, c.Time = newHandler, j.now
 		c.Journal, c.JournalBase, c.Poisoned, c.Offline = j.entries, j.base, j.known, offline
 	})
-	if why := next.Diverged(); why != "" || next.Failure() != nil {
+	if why := next.Recovery().Diverged(); why != "" || next.Failure() != nil {
 		j.t.Fatalf("the replay went another way: %s (%v)", why, next.Failure())
 	}
-	next.setClock(j.now, j.now)
-	state, err := next.encodeState()
+	next.env.Clock.Set(j.now, j.now)
+	state, err := next.calls.Game.Encode()
 	if err != nil {
 		j.t.Fatal(err)
 	}
-	random, _ := next.source.MarshalBinary()
-	return next, xxhash.Sum64(append(state.cbor, random...))
+	random, _ := next.env.Source.MarshalBinary()
+	return next, xxhash.Sum64(append(state.Bytes(), random...))
 }
 
 // TestLostCallsDoNotSettle fails on ever new occasions, because the store never gets what led to them.
 func TestLostCallsDoNotSettle(t *testing.T) {
 	s := &script{timer: func(rooms.Room, string) { panic("boom") }}
-	var known []Poison
+	var known []poison.ID
 	for fails := range maxSkippedCalls + 1 {
 		st := open(t, s, func(c *Config) { c.Kind.Durability, c.Poisoned = rooms.Journal(), known })
-		st.SetTimer("round", time.Duration(fails+1)*time.Second)
+		st.API().SetTimer("round", time.Duration(fails+1)*time.Second)
 		st.sleep(10 * time.Second)
-		p, _ := st.Poisoned()
-		if st.Failure() == nil || st.Settles(p) != (fails < maxSkippedCalls) {
-			t.Fatalf("failure %d is %v, and settles: %t", fails, st.Failure(), st.Settles(p))
+		p, _ := st.Calls().Poisoned()
+		if st.Failure() == nil || st.Calls().Settles(p) != (fails < maxSkippedCalls) {
+			t.Fatalf("failure %d is %v, and settles: %t", fails, st.Failure(), st.Calls().Settles(p))
 		}
 		known = append(known, p)
 	}
@@ -314,11 +315,11 @@ func TestAnotherBuildGetsANewChanceWithAJournal(t *testing.T) {
 // A build with a failure of its own does not inherit those of the build that was rolled back.
 func TestRollbackKeepsOnlyItsOwnFailures(t *testing.T) {
 	forDurabilities(t, func(t *testing.T, d rooms.Durability) {
-		measure, stop := callOf(callMeasure, 0, "", 0), callOf(callStop, 0, "", 0)
+		measure, stop := poison.OfCall(poison.Measure, 0, "", 0), poison.OfCall(poison.Stop, 0, "", 0)
 		j := openJournaled(t, &script{}, func(c *Config) { c.Kind.Durability = d })
-		j.known = []Poison{measure, measure.FailedIn("v1"), stop, stop.FailedIn("v2")}
-		if st, _ := j.replayed(false); !st.skipsCall(measure) || st.skipsCall(stop) {
-			t.Errorf("skips Measure: %t, and Stop: %t", st.skipsCall(measure), st.skipsCall(stop))
+		j.known = []poison.ID{measure, measure.FailedIn("v1"), stop, stop.FailedIn("v2")}
+		if st, _ := j.replayed(false); !st.calls.Poison.Skips(measure) || st.calls.Poison.Skips(stop) {
+			t.Errorf("skips Measure: %t, and Stop: %t", st.calls.Poison.Skips(measure), st.calls.Poison.Skips(stop))
 		}
 	})
 }

@@ -18,7 +18,7 @@ func TestEmptyCopyDoesNotReplaceALostRequest(t *testing.T) {
 		st := before.succeeds(before.saves(), func(c *Config) { c.HidesOutages = true })
 		st.attach(st.a, 1, 1, peer.WhyReattach, wire.Position{Epoch: 5})
 		for _, payload := range []string{"", request} {
-			st.Receive(st.now, backlog.Input{Kind: backlog.Request, Port: st.a, Who: st.members[1].who(), N: 1, Payload: []byte(payload)})
+			st.Receive(st.now, backlog.Input{Kind: backlog.Request, Port: st.a, Who: st.members.Get(1).Who(), N: 1, Payload: []byte(payload)})
 		}
 		st.sleep(5 * time.Second)
 		st.saves()

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
+	"github.com/limpet-games/limpet/rooms/internal/actor/journal"
 	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -21,7 +23,7 @@ func (st *stage) issued() string {
 	for _, t := range s.Timers {
 		all = append(all, fmt.Sprint("alarm ", t.Name, " ", time.Duration(t.Due-start.UnixNano())))
 	}
-	for _, b := range st.Backlogs() {
+	for _, b := range st.Mail().Backlogs() {
 		all = append(all, fmt.Sprint(b.Pending, " to ", b.Room))
 	}
 	for _, t := range s.Redirects {
@@ -65,8 +67,8 @@ func obeying(words string) *script {
 }
 
 // withoutResults returns a journal as releases up to 0.9.0 would have written it.
-func withoutResults(journal [][]byte) [][]byte {
-	return slices.DeleteFunc(slices.Clone(journal), func(b []byte) bool { return hasEntry([][]byte{b}, EntryResult) })
+func withoutResults(entries [][]byte) [][]byte {
+	return slices.DeleteFunc(slices.Clone(entries), func(b []byte) bool { return journal.Has([][]byte{b}, journal.Result) })
 }
 
 func withTask(c *Config) {
@@ -77,7 +79,7 @@ func withTask(c *Config) {
 func TestWhatAnInputIssuesIsRecoveredAndReplayed(t *testing.T) {
 	describe := func(st *stage) string {
 		_, _, closed := st.Ended()
-		return fmt.Sprintf("%q, %d members, sequence %d, closed: %t", st.issued(), st.Len(), st.Sequence(), closed)
+		return fmt.Sprintf("%q, %d members, sequence %d, closed: %t", st.issued(), st.Roster().Len(), st.Sequence(), closed)
 	}
 	for _, words := range []string{"send:a", "task:x", "alarm:1", "kick:2", "close:", "lead:2", "transfer:2", "say:a"} {
 		t.Run(words, func(t *testing.T) {
@@ -86,7 +88,7 @@ func TestWhatAnInputIssuesIsRecoveredAndReplayed(t *testing.T) {
 			j.keep()
 			before := describe(j.stage)
 			j.input(j.a, 1, 1, 1, "")
-			w, err := j.TakeWrite(false)
+			w, err := j.Encoder().TakeWrite(false)
 			want := describe(j.stage)
 			if err != nil || want == before {
 				t.Fatalf("the input leads to %s, %v", want, err)
@@ -95,8 +97,8 @@ func TestWhatAnInputIssuesIsRecoveredAndReplayed(t *testing.T) {
 			recovered := j.again(j.body, obeying(""), func(c *Config) { c.Build, c.Journal, c.JournalBase = "v2", j.entries, j.base })
 			replayed := j.again(j.body, obeying(words), func(c *Config) { c.Journal, c.JournalBase = withoutResults(j.entries), j.base })
 			for how, next := range map[string]*stage{"recovery": recovered, "replay": replayed} {
-				if got := describe(next); got != want || next.Diverged() != "" {
-					t.Errorf("a %s gives %s, want %s; diverged: %q", how, got, want, next.Diverged())
+				if got := describe(next); got != want || next.Recovery().Diverged() != "" {
+					t.Errorf("a %s gives %s, want %s; diverged: %q", how, got, want, next.Recovery().Diverged())
 				}
 			}
 		})
@@ -109,17 +111,17 @@ func TestReplayOfAJournalWithRecordsOfEffects(t *testing.T) {
 	j.input(j.a, 1, 1, 1, "")
 	j.keep()
 	entries := withoutResults(j.entries)
-	for _, e := range []Entry{
-		{Kind: EntryMoved, Epoch: j.cfg.Epoch},
-		{Kind: entryEffects, Data: append(wire.AppendStr8(nil, "v0"), make([]byte, 24)...), Flag: true},
-		{Kind: entryEffects, Data: []byte("\x02v9, which is no build")},
+	for _, e := range []journal.Entry{
+		{Kind: journal.Moved, Epoch: j.cfg.Epoch},
+		{Kind: journal.Effects, Data: append(wire.AppendStr8(nil, "v0"), make([]byte, 24)...), Flag: true},
+		{Kind: journal.Effects, Data: []byte("\x02v9, which is no build")},
 	} {
-		e.Now, e.Seq = j.now, j.seq
-		entries = append(entries, e.append(nil))
+		e.Now, e.Seq = j.now, j.env.Seq
+		entries = append(entries, e.Append(nil))
 	}
 	next := j.again(j.body, j.s, func(c *Config) { c.Build, c.Journal, c.JournalBase = "v2", entries, j.base })
-	if next.issued() != "1 to k/a" || next.JournalBuild() != "v0" || next.Diverged() != "" {
-		t.Errorf("issued %q from the journal of %q; diverged: %q", next.issued(), next.JournalBuild(), next.Diverged())
+	if next.issued() != "1 to k/a" || next.Recovery().Writer() != "v0" || next.Recovery().Diverged() != "" {
+		t.Errorf("issued %q from the journal of %q; diverged: %q", next.issued(), next.Recovery().Writer(), next.Recovery().Diverged())
 	}
 }
 
@@ -130,8 +132,8 @@ func TestReplayedEffectsWaitForACheckpoint(t *testing.T) {
 	j.input(j.a, 1, 1, 1, "")
 	j.keep()
 	next := j.again(j.body, j.s, func(c *Config) { c.Build, c.Journal, c.JournalBase = "v2", withoutResults(j.entries), j.base })
-	if next.appends(); len(next.attempts()) != 0 || !next.Urgent() || next.Diverged() != "" {
-		t.Errorf("the task has run, or no checkpoint is requested (%t); diverged: %q", next.Urgent(), next.Diverged())
+	if next.appends(); len(next.attempts()) != 0 || !next.Urgent() || next.Recovery().Diverged() != "" {
+		t.Errorf("the task has run, or no checkpoint is requested (%t); diverged: %q", next.Urgent(), next.Recovery().Diverged())
 	}
 	if next.saves(); len(next.attempts()) != 1 {
 		t.Error("the task does not run after the checkpoint")
@@ -143,26 +145,26 @@ func TestOriginalRepeatsNothing(t *testing.T) {
 		j := openJournaled(t, obeying("send:a task:x"), withTask)
 		j.joins(j.a, 1)
 		j.saves() // it has the numbers of tasks
-		j.body, _, _ = j.Encode()
+		j.body, _, _ = j.Encoder().Encode()
 		j.keep()
-		j.entries, j.base = nil, j.Recorded()
+		j.entries, j.base = nil, j.Commit().LastEntry()
 		j.input(j.a, 1, 1, 1, "")
 		j.keep()
-		j.Appended(start, j.Recorded())
+		j.Appended(start, j.Commit().LastEntry())
 		from := j.cfg.Incarnation
 		body, entries := j.body, [][]byte(nil)
 		var err error
 		if fromJournal {
-			entries, err = SettleJournal(j.entries, from)
-		} else if body, _, err = j.Encode(); err == nil {
-			body, err = SettleCheckpoint(body, from)
+			entries, err = journal.Settle(j.entries, from)
+		} else if body, _, err = j.Encoder().Encode(); err == nil {
+			body, err = checkpoint.Settle(body, from)
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
 		key := j.attempts()[0].Task.Key
 		next := j.again(body, j.s, func(c *Config) { c.Incarnation, c.Journal, c.JournalBase = from+1, entries, j.base })
-		if body, _, err = next.Encode(); err != nil { // the keys survive a further restart
+		if body, _, err = next.Encoder().Encode(); err != nil { // the keys survive a further restart
 			t.Fatal(err)
 		}
 		next = next.again(body, j.s, func(c *Config) { c.Journal = nil })

@@ -8,6 +8,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/poison"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -55,14 +56,14 @@ func (st *stage) succeeds(body []byte, change func(*Config)) *stage {
 
 // request sends a request, and makes the checkpoint that its response needs.
 func (st *stage) request(n, answered wire.Input, text string) {
-	if st.asks(n, answered, text); st.responseNeedsCheckpoint() {
+	if st.asks(n, answered, text); st.responses.NeedsCheckpoint() {
 		st.saves()
 	}
 }
 
 func (st *stage) asks(n, answered wire.Input, text string) {
-	m := st.members[1]
-	st.Request(st.now, st.a, peer.Who{Handle: 1, Member: 1, Generation: m.gen}, n, answered, []byte(text))
+	m := st.members.Get(1)
+	st.Request(st.now, st.a, peer.Who{Handle: 1, Member: 1, Generation: m.Gen}, n, answered, []byte(text))
 }
 
 func TestRequestsAreInputsWithAnswers(t *testing.T) {
@@ -85,7 +86,7 @@ func TestRequestsAreInputsWithAnswers(t *testing.T) {
 	st.called("request:1:buy request:1:say hello request:1:refuse not your turn request:1:fail here request:1:long " +
 		"input:1:left request:1:kick now leave:1:2")
 	st.want(st.a, "") // until the kick is stored
-	if n := len(st.responses.kept) + st.responses.bytes; n > 0 {
+	if st.responses.Has(1) {
 		t.Errorf("answers to a member that is gone are kept: %+v", st.responses)
 	}
 }
@@ -119,22 +120,8 @@ func TestAnswersAreRepeatedUntilTheyHaveArrived(t *testing.T) {
 
 	next.now = next.now.Add(next.cfg.Kind.Grace + 2*disconnectTimeout)
 	next.Flush(next.now)
-	if next.saves(); len(next.responses.kept) > 0 {
+	if next.saves(); len(next.contents().Answers) > 0 {
 		t.Errorf("answers that nobody can ask for any more are kept: %+v", next.responses)
-	}
-}
-
-func TestAnswersThatAreKeptAreBounded(t *testing.T) {
-	var a responseCache
-	for i := range wire.Input(3 * maxResponses) {
-		a.add(response{N: i, Data: make([]byte, 10)})
-	}
-	if len(a.kept) != maxResponses || a.kept[0].N != 2*maxResponses || a.bytes != 10*maxResponses {
-		t.Errorf("%d answers with %d bytes, from %d", len(a.kept), a.bytes, a.kept[0].N)
-	}
-	a.add(response{N: 1, Data: make([]byte, maxResponseBytes+1)})
-	if len(a.kept) != 1 || a.bytes != maxResponseBytes+1 {
-		t.Errorf("%d answers with %d bytes beside a long one", len(a.kept), a.bytes)
 	}
 }
 
@@ -152,8 +139,8 @@ func TestRequestsThatGetNoAnswer(t *testing.T) {
 	if st.Failure() == nil {
 		t.Fatal("the room has not failed")
 	}
-	p, _ := st.Poisoned()
-	next := st.succeeds(body, func(c *Config) { c.Poisoned = []Poison{p} })
+	p, _ := st.Calls().Poisoned()
+	next := st.succeeds(body, func(c *Config) { c.Poisoned = []poison.ID{p} })
 	next.attach(next.a, 1, 1, peer.WhyReattach, wire.Position{})
 	next.a.took()
 	next.request(1, 0, "panic now")
@@ -163,7 +150,7 @@ func TestRequestsThatGetNoAnswer(t *testing.T) {
 func TestRequestsAreReplayed(t *testing.T) {
 	st := openTeller(t, rooms.Journal())
 	body := st.saves()
-	base := st.Recorded()
+	base := st.Commit().LastEntry()
 	st.Entries()
 	st.joins(st.a, 1)
 	st.request(1, 0, "say hello")
@@ -171,8 +158,8 @@ func TestRequestsAreReplayed(t *testing.T) {
 	_, entries := st.Entries()
 
 	next := st.succeeds(body, func(c *Config) { c.Journal, c.JournalBase = entries, base })
-	if next.Diverged() != "" {
-		t.Error(next.Diverged())
+	if next.Recovery().Diverged() != "" {
+		t.Error(next.Recovery().Diverged())
 	}
 	next.attach(next.a, 1, 1, peer.WhyReattach, wire.Position{Epoch: st.cfg.Epoch})
 	next.a.took()
@@ -180,7 +167,7 @@ func TestRequestsAreReplayed(t *testing.T) {
 	next.want(next.a, "all=answer1:none:say hello!")
 
 	older := st.again(body, &script{}, func(c *Config) { c.Journal, c.JournalBase = entries, base })
-	if got := older.members[1]; got == nil || got.applied != 2 {
+	if got := older.members.Get(1); got == nil || got.Applied != 2 {
 		t.Errorf("a build without requests has member %+v", got)
 	}
 }
@@ -190,10 +177,10 @@ func TestResponseWaitsForItsCheckpoint(t *testing.T) {
 		st := openTeller(t, d)
 		st.joins(st.a, 1)
 		st.Degrade(st.now)
-		_, earlier, _ := st.Encode()
+		_, earlier, _ := st.Encoder().Encode()
 		st.asks(1, 0, "say hello")
 		st.asks(1, 0, "say hello") // a duplicate must not get ahead
-		st.Leave(st.now, st.a, st.members[1].who(), 2)
+		st.Leave(st.now, st.a, st.members.Get(1).Who(), 2)
 		st.Saved(st.now, earlier)
 		st.want(st.a, "all=1:hello")
 		if !st.Urgent() || !st.PlayerAwaitsMessages() || !st.AwaitsCheckpoint() {
@@ -210,7 +197,7 @@ func TestResponseOfAHandoverWaitsForACheckpoint(t *testing.T) {
 	st := openTeller(t, rooms.Checkpoint(time.Hour))
 	st.joins(st.a, 1)
 	st.asks(1, 0, "buy")
-	body, _, _ := st.Encode()
+	body, _, _ := st.Encoder().Encode()
 	packed, err := st.Pack(st.now)
 	if err != nil {
 		t.Fatal(err)
@@ -231,8 +218,8 @@ func TestHeldResponsesAreBounded(t *testing.T) {
 	for n := range wire.Input(2 * maxHeldResponseBytes / len(long)) {
 		st.asks(n+1, 0, long)
 	}
-	if c := st.responses; c.heldBytes > maxHeldResponseBytes || c.heldBytes != len(c.held)*(len(long)+1) {
-		t.Errorf("%d responses with %d bytes are held", len(c.held), c.heldBytes)
+	if held := st.responses.Held(); held != maxHeldResponseBytes/(len(long)+1) {
+		t.Errorf("%d responses are held", held)
 	}
 	if got := st.a.took(); !strings.HasPrefix(got, "all=answer1:answer_lost") || strings.Contains(got, ":none:") {
 		t.Errorf("the member gets %.100q, want errors for the oldest requests", got)

@@ -2,6 +2,7 @@ package actor
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -9,6 +10,10 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
+	"github.com/limpet-games/limpet/rooms/internal/actor/command"
+	"github.com/limpet-games/limpet/rooms/internal/actor/game"
+	"github.com/limpet-games/limpet/rooms/internal/actor/journal"
 	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -59,7 +64,7 @@ func runBy(h rooms.Handler) func(*Config) {
 
 // buy gives a command, and stores its entries without telling the room.
 func (j *journaled) buy(key byte) {
-	j.Command(j.now, Command{ID: wire.Instance{key}, Keyed: true})
+	j.Command(j.now, command.Command{ID: wire.Instance{key}, Keyed: true})
 	j.Flush(j.now)
 	_, more := j.Entries()
 	j.entries = append(j.entries, more...)
@@ -95,10 +100,10 @@ func TestAnotherBuildRecoversStateAndResponses(t *testing.T) {
 			}
 		}
 		next := j.crash(priced(120, func(*till, rooms.Room) { t.Error("the handler was called") }), nil)
-		if same, err := equalStates(j.Room, next.Room); !same || next.Diverged() != "" || next.issued() != "20 to k/bank" {
-			t.Errorf("%d rows: same state %t, %v; diverged %q; issued %q", rows, same, err, next.Diverged(), next.issued())
+		if same, err := sameStates(j.Room, next.Room); !same || next.Recovery().Diverged() != "" || next.issued() != "20 to k/bank" {
+			t.Errorf("%d rows: same state %t, %v; diverged %q; issued %q", rows, same, err, next.Recovery().Diverged(), next.issued())
 		}
-		if a, _ := next.Command(j.now, Command{ID: wire.Instance{2}, Keyed: true}); string(a.Data) != "160" {
+		if a, _ := next.Command(j.now, command.Command{ID: wire.Instance{2}, Keyed: true}); string(a.Data) != "160" {
 			t.Errorf("%d rows: the retry gets %+v", rows, a)
 		}
 		if each := len(bytes.Join(j.entries, nil)) / 20; each > 500 {
@@ -113,33 +118,33 @@ func TestFunctionOfDurableIsSavedWithItsEvent(t *testing.T) {
 	j.buy(1)
 	j.buy(2)
 	last := j.crash(priced(1, nil), nil)
-	if got := last.Handler().(*till).state; got.Spent != 160 || got.Shipped != 2 || last.Diverged() != "" {
-		t.Errorf("%+v; diverged %q", got, last.Diverged())
+	if got := last.Game().Handler.(*till).state; got.Spent != 160 || got.Shipped != 2 || last.Recovery().Diverged() != "" {
+		t.Errorf("%+v; diverged %q", got, last.Recovery().Diverged())
 	}
 }
 
 func TestPanicInAFunctionOfDurableCostsItsAction(t *testing.T) {
 	j := openJournaled(t, new(script), runBy(&till{then: func(_ *till, r rooms.Room) { r.Durable(func() { panic("bug") }) }}))
-	j.Command(j.now, Command{ID: wire.Instance{1}, Keyed: true})
-	command, _ := j.Poisoned()
+	j.Command(j.now, command.Command{ID: wire.Instance{1}, Keyed: true})
+	command, _ := j.Calls().Poisoned()
 	j.Flush(j.now)
-	if p, blamed := j.Poisoned(); j.Failure() == nil || !blamed || p != command || !j.InAction() {
+	if p, blamed := j.Calls().Poisoned(); j.Failure() == nil || !blamed || p != command || !j.Calls().InAction() {
 		t.Errorf("the failure %v is blamed on %v, want %v", j.Failure(), p, command)
 	}
 }
 
 func TestRecoveredCloseStillCallsStop(t *testing.T) {
 	j := openJournaled(t, new(script), runBy(&till{then: func(_ *till, r rooms.Room) { r.Close("sold out") }, price: 80}))
-	j.Command(j.now, Command{})
+	j.Command(j.now, command.Command{})
 	j.StopClosed(j.now) // as when the entries wait for a reminder
 	j.keep()
 	next := j.crash(priced(0, nil), nil)
-	if spent := next.Handler().(*till).state.Spent; spent != 80 || next.Diverged() != "" {
-		t.Errorf("spent %d; diverged %q", spent, next.Diverged())
+	if spent := next.Game().Handler.(*till).state.Spent; spent != 80 || next.Recovery().Diverged() != "" {
+		t.Errorf("spent %d; diverged %q", spent, next.Recovery().Diverged())
 	}
 	next.StopClosed(j.now)
-	if _, text, _ := next.Ended(); text != "sold out" || !next.Handler().(*till).stopped || !next.Urgent() {
-		t.Errorf("ended with %q, stopped %t", text, next.Handler().(*till).stopped)
+	if _, text, _ := next.Ended(); text != "sold out" || !next.Game().Handler.(*till).stopped || !next.Urgent() {
+		t.Errorf("ended with %q, stopped %t", text, next.Game().Handler.(*till).stopped)
 	}
 }
 
@@ -161,10 +166,10 @@ func TestTicksWaitForTheirResult(t *testing.T) {
 		}
 		tick()
 		j.keep()
-		stored := j.Recorded()
+		stored := j.Commit().LastEntry()
 		s.then = then
 		tick()
-		if j.Depends() <= stored {
+		if j.Commit().Depends() <= stored {
 			t.Errorf("%q: output does not wait", name)
 		}
 		if out := j.requests(j.now); len(out.seats)+len(out.targets) > 0 {
@@ -172,7 +177,7 @@ func TestTicksWaitForTheirResult(t *testing.T) {
 		}
 		j.keep()
 		next := j.crash(func() rooms.Handler { return tickingTill{new(till)} }, nil)
-		if got := next.Handler().(tickingTill).state.Spent; got != 2 {
+		if got := next.Game().Handler.(tickingTill).state.Spent; got != 2 {
 			t.Errorf("%q: %d of 2 ticks count", name, got)
 		}
 	}
@@ -184,8 +189,8 @@ func TestShownReplayIsComparedWithTheResults(t *testing.T) {
 		j.buy(1)
 		for price, want := range map[int]string{80: "", 120: "(command): this build reaches another state"} {
 			events := 0
-			next := j.crash(priced(price, nil), func(c *Config) { c.Offline, c.Trace = true, func(Entry, *Room) { events++ } })
-			if got := next.Diverged(); events != 1 || !strings.HasSuffix(got, want) || (got == "") != (want == "") {
+			next := j.crash(priced(price, nil), func(c *Config) { c.Offline, c.Trace = true, func(journal.Entry, *Room) { events++ } })
+			if got := next.Recovery().Diverged(); events != 1 || !strings.HasSuffix(got, want) || (got == "") != (want == "") {
 				t.Errorf("%d rows at %d: %d events, diverged %q", rows, price, events, got)
 			}
 		}
@@ -200,7 +205,7 @@ func TestChangedCheckpointNeedsAmendedResults(t *testing.T) {
 		j.buy(1)
 		j.checkpoint()
 		j.buy(2)
-		body, entries, err := Amend(j.body, j.entries, func(b []byte) ([]byte, error) { return RaiseMessageFloor(b, floor) })
+		body, entries, err := journal.Amend(j.body, j.entries, func(b []byte) ([]byte, error) { return checkpoint.RaiseMessageFloor(b, floor) })
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -209,12 +214,12 @@ func TestChangedCheckpointNeedsAmendedResults(t *testing.T) {
 			j.entries = entries
 		}
 		j.stage = j.crash(priced(80, pay), nil)
-		if unusable := strings.Contains(j.Diverged(), "unusable"); unusable == amends {
-			t.Errorf("amended %t: diverged %q", amends, j.Diverged())
+		if unusable := strings.Contains(j.Recovery().Diverged(), "unusable"); unusable == amends {
+			t.Errorf("amended %t: diverged %q", amends, j.Recovery().Diverged())
 		}
 		j.buy(3)
 		last := j.crash(priced(1, nil), nil)
-		if spent, got := last.Handler().(*till).state.Spent, last.contents().Messages.Floor; spent != 240 || got != floor.UnixMilli() {
+		if spent, got := last.Game().Handler.(*till).state.Spent, last.contents().Messages.Floor; spent != 240 || got != floor.UnixMilli() {
 			t.Errorf("amended %t: spent %d, floor %d", amends, spent, got)
 		}
 	}
@@ -231,7 +236,7 @@ func BenchmarkResult(b *testing.B) {
 		b.Run(fmt.Sprint(rows, " rows/write"), func(b *testing.B) {
 			size := 0
 			for b.Loop() {
-				st.Command(st.now, Command{})
+				st.Command(st.now, command.Command{})
 				for _, e := range st.appends() {
 					size += len(e)
 				}
@@ -239,11 +244,17 @@ func BenchmarkResult(b *testing.B) {
 			b.ReportMetric(float64(size)/float64(b.N), "bytes")
 		})
 		b.Run(fmt.Sprint(rows, " rows/state"), func(b *testing.B) {
-			var state savedState
+			var state game.State
 			for b.Loop() {
-				state, _ = st.encodeState()
+				state, _ = st.calls.Game.Encode()
 			}
-			b.ReportMetric(float64(len(state.cbor)), "bytes")
+			b.ReportMetric(float64(len(state.Bytes())), "bytes")
 		})
 	}
+}
+
+func sameStates(a, b *Room) (bool, error) {
+	x, errA := a.Game().Encode()
+	y, errB := b.Game().Encode()
+	return bytes.Equal(x.Bytes(), y.Bytes()), errors.Join(errA, errB)
 }

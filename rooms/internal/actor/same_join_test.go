@@ -25,11 +25,11 @@ func (st *stage) annJoins(id wire.MemberID, data string, settings peer.Digest) r
 
 func (st *stage) wantOffer(got, want reason.Code, members ...wire.MemberID) {
 	st.t.Helper()
-	if got != want || len(st.members) != len(members) {
-		st.t.Errorf("offer %q with %d members, want %q with %d", got, len(st.members), want, len(members))
+	if got != want || st.members.Len() != len(members) {
+		st.t.Errorf("offer %q with %d members, want %q with %d", got, st.members.Len(), want, len(members))
 	}
 	for _, id := range members {
-		if st.members[id] == nil {
+		if st.members.Get(id) == nil {
 			st.t.Errorf("member %d is missing", id)
 		}
 	}
@@ -38,7 +38,7 @@ func (st *stage) wantOffer(got, want reason.Code, members ...wire.MemberID) {
 func TestSeatComesBackOnlyToTheSameJoin(t *testing.T) {
 	first := open(t, &script{}, func(c *Config) { c.Kind.MaxMembers = 1 })
 	first.annJoins(1, "knight", 0)
-	first.Detach(first.now, first.a, first.members[1].who())
+	first.Detach(first.now, first.a, first.members.Get(1).Who())
 	restored := first.again(first.saves(), &script{}, nil)
 	for _, st := range []*stage{first, restored} {
 		st.wantOffer(st.annJoins(2, "knight", 0), reason.HeldSeat, 1)
@@ -76,7 +76,7 @@ func TestOtherJoinEndsOnlyASilentMember(t *testing.T) {
 
 func TestOtherSettingsAreAnotherJoin(t *testing.T) {
 	st, plain := open(t, &script{}, nil), peer.DigestOf([]byte("{}"))
-	st.ownSeating().savedSeating = savedSeating{Creator: 1, Settings: plain}
+	st.seating.SetCreator(1, []byte("{}"))
 	st.annJoins(1, "", plain)
 	st.PortDown(st.now, st.a)
 	st.wantOffer(st.annJoins(2, "", plain), reason.HeldSeat, 1)

@@ -71,10 +71,10 @@ func (s *scribe) say(r rooms.Room, a rooms.Audience, to []rooms.MemberID) {
 		s.w.t.Fatalf("the room's time fell from %s to %s", s.w.shown, r.Now())
 	}
 	s.w.shown = r.Now()
-	before := r.(*Room).seq
+	before := r.(*handlerRoom).r.env.Seq
 	s.book.Said++
 	a.Send(binary.BigEndian.AppendUint64(nil, s.book.Said))
-	seq := r.(*Room).seq
+	seq := r.(*handlerRoom).r.env.Seq
 	if len(to) == 0 {
 		return // Only nobody takes no number; All of nobody is checked by none
 	}

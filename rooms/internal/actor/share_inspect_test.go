@@ -40,7 +40,7 @@ func TestWhatToolsSee(t *testing.T) {
 	if _, err := st.SharedState(st.now, 99); !errors.Is(err, ErrNoMember) {
 		t.Errorf("a member that isn't there: %v", err)
 	}
-	if st.a.took(); len(st.Weights()) == 0 {
+	if st.a.took(); len(st.Sync().Weights()) == 0 {
 		t.Error("nothing is said of what the room has sent")
 	}
 	st.PortDown(st.now, st.a)

@@ -39,8 +39,8 @@ func TestMissingMarkIsRepaired(t *testing.T) {
 	st.input(st.a, 1, 1, 1, "marked")
 	st.Share(st.now)
 	st.got(st.a, "all=state")
-	if st.sleep(2 * 2 * time.Second); !st.share.Next().IsZero() || strings.Contains(log.String(), "mark") {
-		t.Errorf("after an audit, the next update is at %v; the log has: %s", st.share.Next(), &log)
+	if st.sleep(2 * 2 * time.Second); !st.env.Share.Next().IsZero() || strings.Contains(log.String(), "mark") {
+		t.Errorf("after an audit, the next update is at %v; the log has: %s", st.env.Share.Next(), &log)
 	}
 
 	st.input(st.a, 1, 1, 2, "forgotten")
@@ -48,8 +48,8 @@ func TestMissingMarkIsRepaired(t *testing.T) {
 	st.got(st.a, "")
 	st.sleep(2 * time.Second)
 	st.got(st.a, "all=state")
-	if !strings.Contains(log.String(), `Rows[\"forgotten\"] changed without a mark`) || st.SyncStats().LeftOut != 1 {
-		t.Errorf("%+v; the log has: %s", st.SyncStats(), &log)
+	if !strings.Contains(log.String(), `Rows[\"forgotten\"] changed without a mark`) || st.Sync().Stats().LeftOut != 1 {
+		t.Errorf("%+v; the log has: %s", st.Sync().Stats(), &log)
 	}
 
 	st.sleep(time.Second)
@@ -63,9 +63,9 @@ func TestMarksAllocateNothing(t *testing.T) {
 	st := open(t, f.script, func(c *Config) { c.Kind.New = func() rooms.Handler { return f } })
 	byNumber, list, name := map[rooms.MemberID]int{}, []int{1}, strings.Repeat("k", 3)
 	if n := testing.AllocsPerRun(100, func() {
-		rooms.Changed(st.Room, f.view.Rows, name)
-		rooms.Changed(st.Room, byNumber, 1000, 2000)
-		rooms.ChangedAt(st.Room, list, 1000)
+		rooms.Changed(st.API(), f.view.Rows, name)
+		rooms.Changed(st.API(), byNumber, 1000, 2000)
+		rooms.ChangedAt(st.API(), list, 1000)
 	}); n > 0 {
 		t.Errorf("%v allocations", n)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/internal/base/state/statesync"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/poison"
 	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -158,8 +159,8 @@ func TestFailedLookIsLeftOut(t *testing.T) {
 	st.attach(st.a, 5, 1, peer.WhyJoin, wire.Position{})
 	st.Share(st.now)
 	st.got(st.a, "joined:5.1@1#0(0,0)[0..0] tell:5.1=error:bad_state:Shared tell:5.1=state+more+whole+catchup only+5=state+whole+catchup")
-	if st.Failure() != nil || st.SyncStats().LeftOut != 2 {
-		t.Errorf("failure %v, %+v", st.Failure(), st.SyncStats())
+	if st.Failure() != nil || st.Sync().Stats().LeftOut != 2 {
+		t.Errorf("failure %v, %+v", st.Failure(), st.Sync().Stats())
 	}
 	s.shared = nil
 	st.b.took()
@@ -227,16 +228,16 @@ func TestSharedOnlyLooks(t *testing.T) {
 	st.saves()
 	var rng uint64
 	s.shared = func() {
-		st.All().Send([]byte("x"))
-		st.Close("x")
-		rng = st.Rand().Uint64()
+		st.API().All().Send([]byte("x"))
+		st.API().Close("x")
+		rng = st.API().Rand().Uint64()
 	}
 	st.s.calls, s.table.Round = nil, 1
 	s.back = nil
-	st.share.Invalidate()
+	st.env.Share.Invalidate()
 	st.sleep(50 * time.Millisecond)
 	st.got(st.a, "all=state")
-	if st.Dirty() || st.Rand().Uint64() != rng {
+	if st.Dirty() || st.API().Rand().Uint64() != rng {
 		t.Errorf("dirty %t, or its random source went on", st.Dirty())
 	}
 }
@@ -250,7 +251,7 @@ func TestShareRate(t *testing.T) {
 		})
 		st.joins(st.a, 1)
 		st.sleep(time.Second)
-		before := st.SyncStats().States
+		before := st.Sync().Stats().States
 		for end := st.now.Add(10 * time.Second); st.now.Before(end); st.now = st.now.Add(3 * time.Millisecond) {
 			if next := st.Next(); next.After(st.now) {
 				st.now = next
@@ -259,7 +260,7 @@ func TestShareRate(t *testing.T) {
 			st.Flush(st.now)
 			st.Share(st.now)
 		}
-		if n := int(st.SyncStats().States - before); n < 10*c.want-2 || n > 10*c.want+2 {
+		if n := int(st.Sync().Stats().States - before); n < 10*c.want-2 || n > 10*c.want+2 {
 			t.Errorf("%d ticks and at most %d states a second: %d states in 10 s, want %d", c.ticks, c.shares, n, 10*c.want)
 		}
 	}
@@ -274,10 +275,10 @@ func (s *innWithTicks) Tick(rooms.Room, time.Duration) { s.table.Round++ }
 func TestNumbersOutOfRangeAreLogged(t *testing.T) {
 	st, s := openInn(t, nil)
 	var log strings.Builder
-	st.Room.log = slog.New(slog.NewTextHandler(&log, nil))
+	st.Room.env.Log = slog.New(slog.NewTextHandler(&log, nil))
 	for range 3 {
 		s.table.Round = 1 << 60
-		st.input(st.a, 1, 1, st.members[1].applied+1, "x")
+		st.input(st.a, 1, 1, st.members.Get(1).Applied+1, "x")
 		st.sleep(time.Second)
 	}
 	if got := log.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, "field=struct.Round") {
@@ -363,11 +364,11 @@ func openReef(t testing.TB, moves float64) (r *Room, next func()) {
 func TestShowingAllocatesNothing(t *testing.T) {
 	for _, moves := range []float64{0, 1} {
 		r, next := openReef(t, moves)
-		before := r.SyncStats()
+		before := r.Sync().Stats()
 		if n := testing.AllocsPerRun(100, next); n != 0 {
 			t.Errorf("moving by %v, a tick takes %v allocations", moves, n)
 		}
-		if sent := r.SyncStats().States - before.States; (sent > 0) != (moves > 0) {
+		if sent := r.Sync().Stats().States - before.States; (sent > 0) != (moves > 0) {
 			t.Errorf("moving by %v, 100 ticks were shown in %d frames", moves, sent)
 		}
 	}
@@ -387,14 +388,14 @@ func benchmarkReef(b *testing.B, moves float64) {
 // TestEyeThatPanics costs its own member the sight of what is near, and the others nothing.
 func TestEyeThatPanics(t *testing.T) {
 	r, next := openReef(t, 0.1)
-	r.game.handler.(*reef).blind = 7
+	r.calls.Game.Handler.(*reef).blind = 7
 	var log strings.Builder
-	r.log = slog.New(slog.NewTextHandler(&log, nil))
-	before := r.SyncStats()
+	r.env.Log = slog.New(slog.NewTextHandler(&log, nil))
+	before := r.Sync().Stats()
 	for range 10 {
 		next()
 	}
-	if now := r.SyncStats(); now.States == before.States || now.LeftOut == before.LeftOut || r.Failure() != nil {
+	if now := r.Sync().Stats(); now.States == before.States || now.LeftOut == before.LeftOut || r.Failure() != nil {
 		t.Errorf("%+v after %+v, failure %v", now, before, r.Failure())
 	}
 	if got := log.String(); !strings.Contains(got, "Eye panicked: blind at") || !strings.Contains(got, "share_test.go") {
@@ -431,7 +432,7 @@ func (h *steps) Join(_ rooms.Room, m rooms.Member, _ []byte) error {
 	return nil
 }
 
-func openSteps(t *testing.T, poisoned ...Poison) *Room {
+func openSteps(t *testing.T, poisoned ...poison.ID) *Room {
 	h := &steps{}
 	h.shown.Players, h.shown.Bags = map[rooms.MemberID]*stepper{}, rooms.Own[string]{}
 	kind, err := methods.Routed(rooms.Kind{Name: "k", New: func() rooms.Handler { return h }, MaxMembers: 1000}).Checked()
@@ -447,7 +448,7 @@ func openSteps(t *testing.T, poisoned ...Poison) *Room {
 
 // TestShownWithoutCalls: what clients learn of inputs and members is right also where no handler is called for them.
 func TestShownWithoutCalls(t *testing.T) {
-	r, p, now := openSteps(t, Poison{Member: 1, N: 2}), &nullPort{handle: 1}, start
+	r, p, now := openSteps(t, poison.ID{Member: 1, N: 2}), &nullPort{handle: 1}, start
 	who := peer.Who{Handle: 1, Member: 1, Generation: 1}
 	for id := range wire.MemberID(2) {
 		r.Attach(now, p, peer.Attach{Member: id + 1, Generation: 1})

@@ -53,7 +53,7 @@ func TestFeedMigratesAndIsNeverEarly(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		st.Moved()
+		st.Roster().Out.Feed.Moved()
 		if st.Share(st.now.Add(time.Hour)); st.b.took() != "" {
 			t.Error("the previous instance has played on")
 		}
@@ -62,7 +62,7 @@ func TestFeedMigratesAndIsNeverEarly(t *testing.T) {
 		next.attach(next.b, fanID, 1, peer.WhyReattach, wire.Position{Epoch: st.cfg.Epoch})
 		next.wantFan(30*time.Second-1, "resumed:fan.1@0#0(0,0)[0..0] only+fan=1:one")
 		next.wantFan(1, "spectators=2:end left:fan.1:room_closed:over")
-		if next.feed.Lingers() {
+		if next.members.Out.Feed.Lingers() {
 			t.Error("the room still lingers")
 		}
 
@@ -78,7 +78,7 @@ func TestNewerConnectionReplacesSpectator(t *testing.T) {
 	st.attach(st.b, fanID, 1, peer.WhyReattach, wire.Position{})
 	st.Detach(st.now, st.b, peer.Who{Handle: st.b.handle, Member: fanID, Generation: 1})
 	st.wantFan(0, "left:fan.1:replaced:"+peer.ReplacedByItself+" refused:fan.1:replaced:"+peer.ReplacedByItself)
-	if st.Spectators() != 1 || st.Len() != 1 || st.s.took() != "" {
-		t.Errorf("%d spectators and %d members", st.Spectators(), st.Len())
+	if st.Roster().Out.Feed.Len() != 1 || st.Roster().Len() != 1 || st.s.took() != "" {
+		t.Errorf("%d spectators and %d members", st.Roster().Out.Feed.Len(), st.Roster().Len())
 	}
 }

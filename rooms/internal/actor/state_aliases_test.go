@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/game"
 )
 
 type raid struct {
@@ -22,7 +23,7 @@ func TestAliasesAreReportedAndSaved(t *testing.T) {
 		t.Fatal(err)
 	}
 	var log bytes.Buffer
-	watch, now := new(AliasWatch), time.Now()
+	watch, now := new(game.AliasWatch), time.Now()
 	start := func(cfg Config) *Room {
 		cfg.Kind, cfg.Room, cfg.Log = &kind, "k/a", slog.New(slog.NewTextHandler(&log, nil))
 		r, err := newRouted(cfg, now)
@@ -33,16 +34,18 @@ func TestAliasesAreReportedAndSaved(t *testing.T) {
 	}
 	saveAliased := func() []byte {
 		r := start(Config{Epoch: 1, Aliases: watch})
-		s := &r.Handler().(*holds[raid]).state
+		s := &r.Game().Handler.(*holds[raid]).state
 		s.Party = []int{1, 2}
 		s.Current = &s.Party[1]
-		body, _, err := r.Encode()
+		body, _, err := r.Encoder().Encode()
 		if err != nil {
 			t.Fatal(err)
 		}
 		return body
 	}
-	rehearse := func(body []byte) error { return start(Config{Epoch: 2, Saved: body, Offline: true}).CheckAliases() }
+	rehearse := func(body []byte) error {
+		return start(Config{Epoch: 2, Saved: body, Offline: true}).Encoder().CheckAliases()
+	}
 
 	const want = "State.Current and State.Party"
 	body := saveAliased()
@@ -57,7 +60,7 @@ func TestAliasesAreReportedAndSaved(t *testing.T) {
 		t.Errorf("want a further search, and one line in the log:\n%s", &log)
 	}
 	next := start(Config{Epoch: 2, Saved: body})
-	if s := next.Handler().(*holds[raid]).state; *s.Current != 2 || len(s.Party) != 2 || next.CheckAliases() != nil {
-		t.Errorf("loaded %+v; %v", s, next.CheckAliases())
+	if s := next.Game().Handler.(*holds[raid]).state; *s.Current != 2 || len(s.Party) != 2 || next.Encoder().CheckAliases() != nil {
+		t.Errorf("loaded %+v; %v", s, next.Encoder().CheckAliases())
 	}
 }

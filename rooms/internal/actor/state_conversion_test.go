@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/game"
 )
 
 type (
@@ -92,11 +93,11 @@ func withAll(more func(s *profileV1, old profileV0)) func(*profileV1, func(any) 
 }
 
 func TestUpgradeHandlesOnlyWhatHasChanged(t *testing.T) {
-	stored := &Room{}
-	if err := stored.game.make(rooms.Kind{New: func() rooms.Handler { return &hoarder[profileV0]{state: annV0()} }}); err != nil {
+	var stored game.Game
+	if err := stored.Make(&rooms.Kind{New: func() rooms.Handler { return &hoarder[profileV0]{state: annV0()} }}); err != nil {
 		t.Fatal(err)
 	}
-	saved, err := stored.encodeState()
+	saved, err := stored.Encode()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -147,14 +148,14 @@ func TestUpgradeHandlesOnlyWhatHasChanged(t *testing.T) {
 			tt.want(&want)
 		}
 		k := converter{up: tt.up}.kind(t, strings.Fields(tt.obsolete)...)
-		var g game
-		if err := g.make(*k); err != nil {
+		var g game.Game
+		if err := g.Make(k); err != nil {
 			t.Fatal(err)
 		}
-		lost, err := g.upgradeState(k, saved, 0)
-		want.Seed = g.state.(*profileV1).Seed
-		if err != nil || Losses(lost).String() != tt.lost || !reflect.DeepEqual(g.state, &want) {
-			t.Errorf("%s: got %+v, loss of %q, error %v;\nwant %+v, loss of %q", name, g.state, Losses(lost), err, want, tt.lost)
+		lost, err := g.Load(k, saved, 0)
+		want.Seed = g.State.(*profileV1).Seed
+		if err != nil || game.Losses(lost).String() != tt.lost || !reflect.DeepEqual(g.State, &want) {
+			t.Errorf("%s: got %+v, loss of %q, error %v;\nwant %+v, loss of %q", name, g.State, game.Losses(lost), err, want, tt.lost)
 		}
 	}
 }
@@ -206,19 +207,19 @@ func TestDowngradeHandlesOnlyWhatHasChanged(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		*r.game.state.(*profileV1) = state
-		body, _, err := r.Encode()
+		*r.calls.Game.State.(*profileV1) = state
+		body, _, err := r.Encoder().Encode()
 		if err != nil {
 			t.Fatal(err)
 		}
-		var lost Losses
-		if d, err := ReadDraft(next, body, 0, &lost); err != nil || len(lost) > 0 || !reflect.DeepEqual(d.game.state, &state) || !reflect.DeepEqual(r.game.state, &state) {
+		var lost game.Losses
+		if d, err := game.ReadDraft(next, body, 0, &lost); err != nil || len(lost) > 0 || !reflect.DeepEqual(d.Game().State, &state) || !reflect.DeepEqual(r.calls.Game.State, &state) {
 			t.Errorf("%s: its own build has another state; lost %q, error %v", name, lost, err)
 		}
 		previous := rooms.Kind{New: func() rooms.Handler { return &hoarder[profileV0]{state: profileV0{Lives: 3}} }}
-		d, err := ReadDraft(&previous, body, 0, &lost)
-		if err != nil || lost.String() != tt.lost || !reflect.DeepEqual(d.game.state, &want) {
-			t.Errorf("%s: the previous build reads %+v and loses %q, error %v;\nwant %+v, loss of %q", name, d.game.state, lost, err, want, tt.lost)
+		d, err := game.ReadDraft(&previous, body, 0, &lost)
+		if err != nil || lost.String() != tt.lost || !reflect.DeepEqual(d.Game().State, &want) {
+			t.Errorf("%s: the previous build reads %+v and loses %q, error %v;\nwant %+v, loss of %q", name, d.Game().State, lost, err, want, tt.lost)
 		}
 	}
 }

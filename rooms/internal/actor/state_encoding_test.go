@@ -9,6 +9,8 @@ import (
 	"github.com/fxamacker/cbor/v2"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
+	"github.com/limpet-games/limpet/rooms/internal/actor/game"
 	"github.com/limpet-games/limpet/rooms/internal/save/codec"
 	"github.com/limpet-games/limpet/test/support/methods"
 )
@@ -64,8 +66,8 @@ func saveRound(t *testing.T, s *round) ([]byte, Config) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	*r.Handler().(*rounds).state = *s
-	body, _, err := r.Encode()
+	*r.Game().Handler.(*rounds).state = *s
+	body, _, err := r.Encoder().Encode()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,7 +86,7 @@ func TestZerosStayZeros(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := r.Handler().(*rounds).state
+		got := r.Game().Handler.(*rounds).state
 		if got.Ends.Equal(want.Ends) {
 			got.Ends = want.Ends // whose place may be another
 		}
@@ -113,23 +115,23 @@ func TestZerosStayZeros(t *testing.T) {
 // not there is as New gives it.
 func TestStatesOfTheFirstRelease(t *testing.T) {
 	body, cfg := saveRound(t, &round{})
-	var s saved
-	if err := decMode.Unmarshal(body, &s); err != nil {
+	var s checkpoint.Body
+	if err := codec.Decoding.Unmarshal(body, &s); err != nil {
 		t.Fatal(err)
 	}
 	var err error
 	s.Marks = nil
-	if s.State, err = encMode.Marshal(&round{Boss: true, Shop: map[string]int{"bow": 1}}); err != nil {
+	if s.State, err = codec.Encoding.Marshal(&round{Boss: true, Shop: map[string]int{"bow": 1}}); err != nil {
 		t.Fatal(err)
 	}
-	if cfg.Saved, err = encMode.Marshal(s); err != nil {
+	if cfg.Saved, err = codec.Encoding.Marshal(s); err != nil {
 		t.Fatal(err)
 	}
 	r, err := newRouted(cfg, start)
 	if err != nil {
 		t.Fatal(err)
 	}
-	got := r.Handler().(*rounds).state
+	got := r.Game().Handler.(*rounds).state
 	if got.Lives != 3 || !got.Boss || len(got.Shop) != 1 || got.Shop["bow"] != 1 || got.Best.Points != 9 {
 		t.Errorf("%+v", got)
 	}
@@ -149,11 +151,11 @@ func TestStateThatCantComeBackIsRefused(t *testing.T) {
 	h.state.Cards = map[string]any{"ann": secret{1}}
 	want := `room k/x: State.Cards["ann"]: unsupported type actor.secret in an interface: a restored room could not determine its type; ` +
 		`store it in a field of that type, or add any exported field of that type to the state`
-	if _, _, err := st.Encode(); err == nil || !strings.Contains(err.Error(), want) {
+	if _, _, err := st.Encoder().Encode(); err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("error is %v", err)
 	}
 	h.state.Cards["ann"] = []int{1}
-	if body, _, err := st.Encode(); err != nil || CheckState(kind, body) != nil {
+	if body, _, err := st.Encoder().Encode(); err != nil || game.CheckState(kind, body) != nil {
 		t.Errorf("the room did not go on: %v", err)
 	}
 	if _, ok := h.state.Cards["ann"].([]int); !ok || st.Failure() != nil {

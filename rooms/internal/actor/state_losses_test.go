@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/game"
 	"github.com/limpet-games/limpet/test/support/methods"
 )
 
@@ -50,9 +51,9 @@ func (h *pickyHoarder) Upgrade(_ uint32, decode func(any) error) error {
 }
 
 // redeploy saves a new room of one kind, and restores it as another.
-func redeploy(t *testing.T, old, next rooms.Kind) (Losses, error) {
+func redeploy(t *testing.T, old, next rooms.Kind) (game.Losses, error) {
 	t.Helper()
-	var lost Losses
+	var lost game.Losses
 	cfg := Config{Room: "hoard/one", Incarnation: 1, Lost: &lost}
 	start := func(k rooms.Kind) (*Room, error) {
 		k.Name = "hoard"
@@ -66,7 +67,7 @@ func redeploy(t *testing.T, old, next rooms.Kind) (Losses, error) {
 	}
 	r, err := start(old)
 	if err == nil {
-		cfg.Saved, _, err = r.Encode()
+		cfg.Saved, _, err = r.Encoder().Encode()
 	}
 	if err != nil {
 		t.Fatal(err)

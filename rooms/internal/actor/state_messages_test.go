@@ -7,6 +7,9 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
+	"github.com/limpet-games/limpet/rooms/internal/actor/game"
+	"github.com/limpet-games/limpet/rooms/internal/actor/poison"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 )
 
@@ -94,8 +97,8 @@ func (b *builds) run(k rooms.Kind) {
 	k, err := k.Checked()
 	cfg := Config{Kind: &k, Room: "hoard/one", Incarnation: 1, Epoch: 1}
 	if err == nil && b.Room != nil {
-		cfg.Epoch = b.cfg.Epoch + 1
-		cfg.Saved, _, err = b.Encode()
+		cfg.Epoch = b.env.Epoch + 1
+		cfg.Saved, _, err = b.Encoder().Encode()
 	}
 	if cfg.Build = fmt.Sprint(cfg.Epoch); err == nil {
 		b.Room, err = newRouted(cfg, b.now)
@@ -108,13 +111,13 @@ func (b *builds) run(k rooms.Kind) {
 // live lets a second pass, in which the room is saved.
 func (b *builds) live() {
 	b.now = b.now.Add(time.Second)
-	b.Saved(b.now, b.Mark())
+	b.Saved(b.now, b.Encoder().Mark())
 	b.Flush(b.now)
 }
 
 // refuse gives the oldest message to the bank its outcome.
 func (b *builds) refuse() {
-	for _, l := range b.mail.box.Save().Lanes {
+	for _, l := range b.mail.Box().Save().Lanes {
 		if l.Room == "bank/one" && b.beginEvent(b.now) {
 			b.mail.Commit(mail.Event{Kind: mail.Resolved, Peer: mail.Address{Room: l.Room}, N: l.Pending[0].N, Code: mail.Refused})
 		}
@@ -131,8 +134,8 @@ func TestBuildWithoutAReplyRouteIsFound(t *testing.T) {
 			for _, k := range kinds {
 				b.run(k)
 			}
-			var got Losses
-			got.AddUndeliverable(b.Room, nil)
+			var got game.Losses
+			b.AddUnrouted(&got)
 			if err := b.CheckReplies(); got.String() != lost || (err == nil) != (lost == "") {
 				t.Errorf("%s: lost %q, error %v; want %q", name, got, err, lost)
 			}
@@ -165,8 +168,8 @@ func TestOutcomeWaitsForItsRoute(t *testing.T) {
 			b.refuse()
 			for range 2 {
 				b.live()
-				if next := (failedPart{b.Room}).next(); b.Failure() != nil || b.CheckReplies() == nil || !next.After(b.now) {
-					t.Fatalf("%s: failure %v, kept %+v until %v", name, b.Failure(), b.FailedCalls(), next)
+				if next := b.retry.Next(); b.Failure() != nil || b.CheckReplies() == nil || !next.After(b.now) {
+					t.Fatalf("%s: failure %v, kept %+v until %v", name, b.Failure(), b.Retry().Calls(), next)
 				}
 				b.run(payer(routes))
 			}
@@ -177,19 +180,10 @@ func TestOutcomeWaitsForItsRoute(t *testing.T) {
 				b.live()
 			}
 			b.run(old)
-			if b.live(); refunded != want || b.FailedCalls() != nil {
-				t.Errorf("%s: refunded %d, want %d; kept %+v", name, refunded, want, b.FailedCalls())
+			if b.live(); refunded != want || b.Retry().Calls() != nil {
+				t.Errorf("%s: refunded %d, want %d; kept %+v", name, refunded, want, b.Retry().Calls())
 			}
 		}
-	}
-}
-
-func TestRouteOfAStoredMessageAllocatesNothing(t *testing.T) {
-	b := builds{t: t, now: time.Now()}
-	b.run(payer(creditVersions()["same"].replies))
-	data, name := []byte(`{"type":"Credit","Gold":50}`), ""
-	if n := testing.AllocsPerRun(10, func() { name, _ = b.mail.routeOf(data) }); n > 0 || name != "Credit" {
-		t.Errorf("found %q with %v allocations", name, n)
 	}
 }
 
@@ -197,8 +191,8 @@ func TestOutcomeThatCannotWaitFailsItsRoom(t *testing.T) {
 	b := builds{t: t, now: time.Now()}
 	b.run(payer(creditVersions()["same"].replies))
 	b.run(payer(nil))
-	for (failedPart{b.Room}).fits(rooms.MaxMessageBytes) {
-		failedPart{b.Room}.keep(Poison{}, delivery{Kind: callTimer, Data: make([]byte, 32<<10)}, false)
+	for b.retry.Fits(rooms.MaxMessageBytes) {
+		b.retry.Keep(poison.ID{}, checkpoint.Delivery{Kind: poison.Timer, Data: make([]byte, 32<<10)}, false)
 	}
 	if b.refuse(); b.Failure() == nil || !strings.Contains(b.Failure().Error(), "message Credit") {
 		t.Errorf("the room's failure is %v", b.Failure())
@@ -215,8 +209,10 @@ func TestUndeliverableMessages(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, v := range creditVersions() {
-		var lost Losses
-		if lost.AddUndeliverable(r, map[string]rooms.Kind{"bank": {Routes: v.messages}}); lost.String() != v.lost {
+		var lost game.Losses
+		r.AddUnrouted(&lost)
+		r.mail.AddUndeliverable(&lost, map[string]rooms.Kind{"bank": {Routes: v.messages}})
+		if lost.String() != v.lost {
 			t.Errorf("%s: lost %q, want %q", name, lost, v.lost)
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
+	"github.com/limpet-games/limpet/rooms/internal/actor/game"
 )
 
 type (
@@ -49,19 +51,19 @@ func TestUnconfirmedStateIsLostOnlyToThePreviousBuild(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		body, _, err := r.Encode()
+		body, _, err := r.Encoder().Encode()
 		if err != nil {
 			t.Fatal(err)
 		}
-		if s, err := decodeCheckpoint(body); err != nil || (s.Newer != nil) != tt.twice {
+		if s, err := checkpoint.Decode(body); err != nil || (s.Newer != nil) != tt.twice {
 			t.Errorf("%s: the checkpoint is %+v, error %v", name, s, err)
 		}
-		var lost Losses
-		if d, err := ReadDraft(&next, body, 0, &lost); err != nil || !reflect.DeepEqual(d.game.state, &tt.state) || len(lost) > 0 {
+		var lost game.Losses
+		if d, err := game.ReadDraft(&next, body, 0, &lost); err != nil || !reflect.DeepEqual(d.Game().State, &tt.state) || len(lost) > 0 {
 			t.Errorf("%s: its own build reads another state; lost %q, error %v", name, lost, err)
 		}
 		previous := rooms.Kind{New: func() rooms.Handler { return new(hoarder[oldVault]) }}
-		if _, err := ReadDraft(&previous, body, 0, &lost); err != nil || lost.String() != tt.lost {
+		if _, err := game.ReadDraft(&previous, body, 0, &lost); err != nil || lost.String() != tt.lost {
 			t.Errorf("%s: the previous build loses %q, error %v; want %q", name, lost, err, tt.lost)
 		}
 	}

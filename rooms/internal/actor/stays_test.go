@@ -9,7 +9,9 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/member"
 	"github.com/limpet-games/limpet/rooms/internal/actor/membership"
+	"github.com/limpet-games/limpet/rooms/internal/actor/part"
 	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
 	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
@@ -110,7 +112,7 @@ type tourToken struct {
 
 // tourStop is a room with its host.
 type tourStop struct {
-	Outside
+	part.Outside
 	w    *tour
 	cfg  Config // with what the store has
 	room *Room
@@ -124,11 +126,11 @@ type tourGame struct {
 
 func (g *tourGame) State() any { return &g.state }
 
-func (g *tourGame) Join(_ rooms.Room, who rooms.Member, _ []byte) error {
-	if m, ok := who.(*member); ok && m.id == tourist && !m.room.journal.replaying {
+func (g *tourGame) Join(r rooms.Room, who rooms.Member, _ []byte) error {
+	if m, ok := who.(*member.Member); ok && m.WireID == tourist && !r.(*handlerRoom).r.env.Replaying {
 		w, n := g.w, len(g.w.stays)
-		w.check(n == 0 || m.gen > w.stays[n-1].gen, "stay %d follows %v", m.gen, w.stays)
-		w.stays = append(w.stays, tourToken{stop: stopOf(m.room.cfg.Room), gen: m.gen, stay: n})
+		w.check(n == 0 || m.Gen > w.stays[n-1].gen, "stay %d follows %v", m.Gen, w.stays)
+		w.stays = append(w.stays, tourToken{stop: stopOf(r.(*handlerRoom).r.env.Room), gen: m.Gen, stay: n})
 	}
 	return nil
 }
@@ -178,25 +180,25 @@ func (w *tour) crash() {
 		s.cfg.Time = w.now
 		room, err := New(s.cfg, w.now)
 		w.must(err)
-		w.check(room.Diverged() == "", "replay: %s", room.Diverged())
+		w.check(room.Recovery().Diverged() == "", "replay: %s", room.Recovery().Diverged())
 		s.room = room
 	}
 }
 
 func (s *tourStop) append() {
-	if s.room.Journaled() {
+	if s.room.Commit().Journaling() {
 		_, entries := s.room.Entries()
 		s.cfg.Journal = append(s.cfg.Journal, entries...)
-		s.room.Appended(s.w.now, s.room.Recorded())
+		s.room.Appended(s.w.now, s.room.Commit().LastEntry())
 	}
 }
 
 func (s *tourStop) save() {
 	s.append()
-	if s.cfg.Saved != nil && !s.room.Urgent() && (s.room.Journaled() || !s.room.Dirty()) {
+	if s.cfg.Saved != nil && !s.room.Urgent() && (s.room.Commit().Journaling() || !s.room.Dirty()) {
 		return
 	}
-	body, mark, err := s.room.Encode()
+	body, mark, err := s.room.Encoder().Encode()
 	s.w.must(err)
 	s.cfg.Saved, s.cfg.JournalBase, s.cfg.Journal = body, mark.Journal(), nil
 	s.room.Saved(s.w.now, mark)
@@ -237,8 +239,8 @@ func (w *tour) settle() {
 		}
 	}
 	for i, s := range w.stops {
-		w.check((s.room.members[tourist] != nil) == (i == w.current().stop), "room %d is wrong about the member", i)
-		w.check(!s.room.InTransit(tourist), "the transfer has no outcome")
+		w.check((s.room.members.Get(tourist) != nil) == (i == w.current().stop), "room %d is wrong about the member", i)
+		w.check(!s.room.Roster().InTransit(tourist), "the transfer has no outcome")
 	}
 }
 
@@ -249,15 +251,15 @@ func (w *tour) transfer(further int) {
 	w.settle()
 	from, line := w.current().stop, new(tourLine)
 	room := w.stops[from].room
-	guide := peer.Who{Member: wire.MemberID(tourist + 1 + room.Len()), Generation: 1}
+	guide := peer.Who{Member: wire.MemberID(tourist + 1 + room.Roster().Len()), Generation: 1}
 	room.Attach(w.now, line, peer.Attach{Member: guide.Member, Generation: 1})
 	room.Input(w.now, line, guide, 1, fmt.Append(nil, (from+further)%len(w.stops)))
-	w.check(room.InTransit(tourist), "the transfer has not started")
+	w.check(room.Roster().InTransit(tourist), "the transfer has not started")
 }
 
 // tourLine is a connection. It keeps the frames that can change its client's token.
 type tourLine struct {
-	discardPort
+	member.Discard
 	frames []zoneFrame
 }
 
@@ -276,14 +278,14 @@ func (w *tour) present() (frames []zoneFrame, holds bool) {
 	}
 	room.Flush(w.now)
 	room.Attach(w.now, line, a)
-	m := room.members[tourist]
-	holds = m != nil && m.port != nil && m.port.Port == Port(line)
+	m := room.members.Get(tourist)
+	holds = m != nil && m.IsBound() && m.Port() == Port(line)
 	if holds {
 		epochUnknown := a.TokenEpoch == 0 && a.At.Epoch == 0
 		w.check(w.token.stay == w.current().stay || epochUnknown, "token %+v got the member in %+v", w.token, w.current())
-		w.check(m.gen > a.Generation, "a resume with generation %d got %d", a.Generation, m.gen)
+		w.check(m.Gen > a.Generation, "a resume with generation %d got %d", a.Generation, m.Gen)
 		w.token.stay = w.current().stay
-		room.Request(w.now, line, m.who(), m.applied+1, m.applied, nil) // its response waits with a redirect
+		room.Request(w.now, line, m.Who(), m.Applied+1, m.Applied, nil) // its response waits with a redirect
 	}
 	room.PortDown(w.now, line)
 	return line.frames, holds

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/journal"
 )
 
 // openAsker opens a created room that asks for a task at each input.
@@ -25,7 +26,7 @@ func openAsker(t *testing.T, d rooms.Durability) *stage {
 // keyOfNext asks for a task, stores the room as a host would, and returns the key with which the task is run.
 func (st *stage) keyOfNext(payload string) string {
 	st.t.Helper()
-	if err := st.RunTask("do", []byte(payload)); err != nil {
+	if err := st.api.RunTask("do", []byte(payload)); err != nil {
 		st.t.Fatal(err)
 	}
 	if st.Urgent() {
@@ -42,7 +43,7 @@ func (st *stage) keyOfNext(payload string) string {
 // appends stores the entries that the room has recorded, and returns them.
 func (st *stage) appends() [][]byte {
 	_, entries := st.Entries()
-	st.Appended(st.now, st.Recorded())
+	st.Appended(st.now, st.Commit().LastEntry())
 	return entries
 }
 
@@ -96,15 +97,15 @@ func TestKeysAreNotReusedAfterBuildWithoutTasks(t *testing.T) {
 // number is not run while a replay could still change its key.
 func TestFirstTaskInLaterEpochWaitsForCheckpoint(t *testing.T) {
 	st := openAsker(t, rooms.Journal())
-	journal := st.appends()
-	next := st.again(nil, st.s, func(c *Config) { c.Journal = journal })
+	entries := st.appends()
+	next := st.again(nil, st.s, func(c *Config) { c.Journal = entries })
 	next.joins(next.a, 1)
 	next.input(next.a, 1, 1, 1, "x")
-	journal = append(journal, next.appends()...)
+	entries = append(entries, next.appends()...)
 	if due := next.requests(next.now).tasks; len(due) != 0 || !next.Urgent() {
 		t.Errorf("%d tasks are run ahead of the checkpoint; it is urgent: %v", len(due), next.Urgent())
 	}
-	last := next.again(nil, st.s, func(c *Config) { c.Journal = journal })
+	last := next.again(nil, st.s, func(c *Config) { c.Journal = entries })
 	last.appends()
 	if due := last.requests(last.now).tasks; len(due) != 1 || due[0].N != uint64(next.cfg.Epoch)+1 {
 		t.Errorf("replayed tasks of epoch %d: %+v", next.cfg.Epoch, due)
@@ -115,21 +116,21 @@ func TestFirstTaskInLaterEpochWaitsForCheckpoint(t *testing.T) {
 func TestJournalShowsThatTasksWait(t *testing.T) {
 	st := openAsker(t, rooms.Journal())
 	st.joins(st.a, 1)
-	journal := st.appends()
-	isTask := func(b []byte) bool { return EntryKind(b[0]) == EntryTask }
-	if slices.ContainsFunc(journal, isTask) {
+	entries := st.appends()
+	isTask := func(b []byte) bool { return journal.Kind(b[0]) == journal.Task }
+	if slices.ContainsFunc(entries, isTask) {
 		t.Error("a room without tasks has an entry for them")
 	}
 	st.input(st.a, 1, 1, 1, "x")
-	if journal = append(journal, st.appends()...); !slices.ContainsFunc(journal, isTask) {
+	if entries = append(entries, st.appends()...); !slices.ContainsFunc(entries, isTask) {
 		t.Error("nothing in the journal shows that a task waits")
 	}
 	due := st.requests(st.now).tasks
-	next := st.again(nil, st.s, func(c *Config) { c.Journal = journal })
+	next := st.again(nil, st.s, func(c *Config) { c.Journal = entries })
 	next.appends()
 	again := next.requests(next.now).tasks
-	if len(due) != 1 || len(again) != 1 || due[0].Task.Key != again[0].Task.Key || next.Diverged() != "" {
-		t.Errorf("ran %+v, and after a replay %+v; diverged: %q", due, again, next.Diverged())
+	if len(due) != 1 || len(again) != 1 || due[0].Task.Key != again[0].Task.Key || next.Recovery().Diverged() != "" {
+		t.Errorf("ran %+v, and after a replay %+v; diverged: %q", due, again, next.Recovery().Diverged())
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/poison"
 	"github.com/limpet-games/limpet/rooms/internal/actor/task"
 )
 
@@ -46,7 +47,7 @@ func TestTasksWaitForTheirCheckpoint(t *testing.T) {
 	away := true
 	s := &script{}
 	st := errands(t, s, &away)
-	if err := st.RunTask("do", []byte("x")); err != nil || !st.Urgent() {
+	if err := st.api.RunTask("do", []byte("x")); err != nil || !st.Urgent() {
 		t.Fatalf("%v, urgent %v", err, st.Urgent())
 	}
 	if n := len(st.attempts()); n != 0 {
@@ -71,14 +72,14 @@ func TestTasksWaitForTheirCheckpoint(t *testing.T) {
 	if all := next.WaitingTasks(); all != 0 || !next.Needs().Unsettled {
 		t.Errorf("%d tasks wait; settled ahead of the checkpoint: %v", all, !next.Needs().Unsettled)
 	}
-	if err := next.RunTask("do", []byte("x")); err != nil {
+	if err := next.api.RunTask("do", []byte("x")); err != nil {
 		t.Fatal(err)
 	}
 	next.saves()
 	if other := next.attempts(); len(other) != 1 || other[0].Task.Key == first[0].Task.Key {
 		t.Errorf("another task: %+v", other)
 	}
-	if err := next.RunTask("other", nil); err == nil || !strings.Contains(err.Error(), "no such task") {
+	if err := next.api.RunTask("other", nil); err == nil || !strings.Contains(err.Error(), "no such task") {
 		t.Errorf("a task that there is not: %v", err)
 	}
 }
@@ -87,16 +88,16 @@ func TestResultOnWhichTheCodeFails(t *testing.T) {
 	away := false
 	s := &script{}
 	st := errands(t, s, &away)
-	_, _ = st.RunTask("do", []byte("bad")), st.RunTask("do", []byte("good"))
+	_, _ = st.api.RunTask("do", []byte("bad")), st.api.RunTask("do", []byte("good"))
 	body := st.saves()
 	st.attempts()
-	poison, blamed := st.Poisoned()
-	if st.Failure() == nil || !blamed || poison.Call() != "Done" {
-		t.Fatalf("failure %v, blamed %+v", st.Failure(), poison)
+	failure, blamed := st.Calls().Poisoned()
+	if st.Failure() == nil || !blamed || failure.Call() != "Done" {
+		t.Fatalf("failure %v, blamed %+v", st.Failure(), failure)
 	}
 	next := st.again(body, s, func(c *Config) {
 		c.Kind.New = func() rooms.Handler { return errand{s} }
-		c.Poisoned = []Poison{poison}
+		c.Poisoned = []poison.ID{failure}
 	})
 	next.saves()
 	next.attempts()
@@ -104,7 +105,7 @@ func TestResultOnWhichTheCodeFails(t *testing.T) {
 	if all := next.WaitingTasks(); all != 0 || next.Failure() != nil {
 		t.Errorf("%d tasks wait, failure %v", all, next.Failure())
 	}
-	if calls := next.FailedCalls(); calls == nil || calls.Calls[0].Method != "Done" {
+	if calls := next.Retry().Calls(); calls == nil || calls.Calls[0].Method != "Done" {
 		t.Errorf("the result is not kept: %+v", calls)
 	}
 	next.now = next.now.Add(time.Hour)

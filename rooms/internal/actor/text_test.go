@@ -25,9 +25,9 @@ func TestCutTextLoads(t *testing.T) {
 			a := peer.Attach{Handle: 1, Member: 1, Generation: 1, Why: peer.WhyJoin, User: cutName, Claims: []byte(cutName)}
 			st.Attach(st.now, st.a, a)
 			st.joins(st.a, 2)
-			st.Kick(st.Member(2), strings.Repeat("x", wire.MaxReasonLen-2)+"\U0001f980")
-			st.SetTimer(cutName, time.Hour)
-			st.SetLabels(map[string]string{"map": cutName, "\xff": "x"})
+			st.API().Kick(st.API().Member(2), strings.Repeat("x", wire.MaxReasonLen-2)+"\U0001f980")
+			st.API().SetTimer(cutName, time.Hour)
+			st.API().SetLabels(map[string]string{"map": cutName, "\xff": "x"})
 			baggage, err := st.Pack(st.now)
 			if err != nil {
 				t.Fatal(err)
@@ -38,13 +38,13 @@ func TestCutTextLoads(t *testing.T) {
 				if s.book.Text != cutName || len(s.book.Map) != 3 || s.book.Map["\xfe"] != 3 {
 					t.Errorf("%s: the state is %+v", how, s.book)
 				}
-				if u := next.members[1].User(); u != cutName {
+				if u := next.members.Get(1).User(); u != cutName {
 					t.Errorf("%s: the user is %q", how, u)
 				}
-				if next.timers[0].Name != cutName {
-					t.Errorf("%s: the timer is %q", how, next.timers[0].Name)
+				if next.timers.Pending()[0].Name != cutName {
+					t.Errorf("%s: the timer is %q", how, next.timers.Pending()[0].Name)
 				}
-				if text := next.kicked[0].Text; len(text) != wire.MaxReasonLen-2 || !utf8.ValidString(text) {
+				if text := next.contents().Kicked[0].Text; len(text) != wire.MaxReasonLen-2 || !utf8.ValidString(text) {
 					t.Errorf("%s: the reason is %q", how, text)
 				}
 				for k, v := range next.Listing().Labels {
@@ -60,7 +60,7 @@ func TestCutTextLoads(t *testing.T) {
 // TestStoredLabelsThatAreNoText loads what the first release has stored.
 func TestStoredLabelsThatAreNoText(t *testing.T) {
 	st := open(t, &script{}, nil)
-	st.labels = map[string]string{"map": cutName}
+	st.seating.InitLabels(map[string]string{"map": cutName})
 	next := st.again(st.saves(), &script{}, nil)
 	if l := next.Listing().Labels["map"]; l != wire.Text(cutName) {
 		t.Errorf("the label is %q", l)
@@ -75,9 +75,9 @@ func TestLabelsAreCutToTheirLimits(t *testing.T) {
 	for i := range wire.MaxLabels {
 		labels[strings.Repeat("b", i+1)] = "x"
 	}
-	st.SetLabels(labels)
-	st.SetLabels(labels)
-	got := st.again(st.saves(), &script{}, nil).Labels()
+	st.API().SetLabels(labels)
+	st.API().SetLabels(labels)
+	got := st.again(st.saves(), &script{}, nil).API().Labels()
 	if len(got) != wire.MaxLabels || got[fits] != fits || got["b"] != "x" || got[wire.PoolLabel] != "ranked" {
 		t.Errorf("the labels are %q", got)
 	}

@@ -3,159 +3,163 @@ package actor
 import (
 	"time"
 
-	"github.com/cespare/xxhash/v2"
+	"github.com/limpet-games/limpet/rooms/internal/actor/deadline"
+	"github.com/limpet-games/limpet/rooms/internal/actor/journal"
+	"github.com/limpet-games/limpet/rooms/internal/actor/lifetime"
+	"github.com/limpet-games/limpet/rooms/internal/actor/part"
 )
 
-// maxCatchUp is the number of missed ticks that one call of Tick runs late.
-// Further ticks are skipped, and the next tick's dt covers them.
-const maxCatchUp = 4
-
-// ticks is the room's tick schedule. It does not drift: tick k is due k
-// intervals after the first, apart from ShiftTicks.
-type ticks struct {
-	every   time.Duration
-	due     time.Time
-	left    int64  // ticks skipped since the last one ran
-	skipped uint64 // total ticks skipped
-	run     uint64 // tick count in the journal
-	ran     uint64 // total ticks run by this instance
-}
-
-// slot is the granularity of tick start times. Ticks in the same slot share a
-// host wakeup and link writes. It divides the common tick intervals.
-const slot = 2500 * time.Microsecond
-
-// open sets the schedule. The phase is derived from the room's ID, which
-// spreads a host's rooms over the tick interval.
-func (t *ticks) open(r *Room) {
-	t.every = r.tickLength()
-	phase := xxhash.Sum64String(string(r.cfg.Room)) % uint64(t.every)
-	// A migrated room keeps its schedule, unless that is implausible by this
-	// clock.
-	if t.due.IsZero() || t.due.After(r.now.Add(t.every)) {
-		t.due = r.now.Add(time.Duration(phase) + 1)
-		t.due = t.due.Add(slot - time.Duration(t.due.UnixNano())%slot)
-	}
-}
-
-func (r *Room) tickLength() time.Duration { return time.Second / time.Duration(r.cfg.Kind.TickRate) }
-
-// next returns when the next tick is due or, in a room without ticks, the next
-// timer.
-func (t *ticks) next(r *Room) time.Time {
-	if r.game.ticker != nil {
-		return t.due
-	}
-	return r.nextTimer()
-}
-
-// maxPacedTick is the longest tick interval for which inputs may wait for the
-// next tick.
-const maxPacedTick = 50 * time.Millisecond
-
-// Paced reports whether the tick rate is high enough for inputs to wait for the
-// next tick.
-func (r *Room) Paced() bool {
-	return r.ticksRun() && r.ticks.every <= maxPacedTick
-}
-
-// ticksRun reports whether the room has ticks, and is running them.
-func (r *Room) ticksRun() bool {
-	return r.game.ticker != nil && r.runs() && !r.outages().holdsTicks() && !r.rests
-}
-
-// Ticks reports whether the handler has ticks.
-func (r *Room) Ticks() bool { return r.game.ticker != nil }
-
-// NextTick returns the host time of a Paced room's next tick, and its interval.
-func (r *Room) NextTick() (due time.Time, every time.Duration) {
-	return r.hostTime(r.ticks.due), r.ticks.every
-}
-
-// ShiftTicks moves all future ticks by d, which must be a small part of the
-// interval. It must not be used in a journaled room.
-func (r *Room) ShiftTicks(d time.Duration) { r.ticks.due = r.ticks.due.Add(d) }
-
-// TicksRun returns the number of ticks that ran.
-func (r *Room) TicksRun() uint64 { return r.ticks.ran }
-
-// TicksSkipped returns the number of ticks skipped because the room fell
-// behind.
-func (r *Room) TicksSkipped() uint64 { return r.ticks.skipped }
-
-// Tick runs everything that is due: expiry of grace periods and reservations,
-// timers, and ticks.
+// Tick runs everything that is due: expiry of grace periods and reservations, timers, and ticks.
 func (r *Room) Tick(now time.Time) {
+	e := &r.env
 	if !r.beginEvent(now) {
 		return
 	}
-	r.eachPart(usedParts, part.tick)
-	if r.rests && r.alarmDue() {
-		r.Rest(now, false)
+	r.eachPart(nil, part.Part.Tick)
+	if r.lifetime.Rests() {
+		if at := r.Needs().Alarm; !at.IsZero() && !at.After(e.Clock.Wall) {
+			r.Rest(now, false)
+		}
 	}
-	if r.outages().holdsTicks() || r.rests {
+	if e.Clock.Paused() || r.lifetime.Rests() {
 		return
 	}
-	r.advanceCooldowns()
-	r.outages().pulse()
-	if r.commit.Journaling() {
+	r.calls.AdvanceCooldowns()
+	r.outage.Pulse()
+	if e.Commit.Journaling() {
 		r.tickRecorded()
 		return
 	}
 	r.expire()
-	if r.game.ticker == nil {
-		if r.spins < maxSpins || r.timerDue() {
+	if !e.Ticks.On {
+		if r.timers.Delay() == 0 || r.timerDue() {
 			r.runTimers()
 		}
 		return
 	}
-	for n := 0; r.runs() && !r.ticks.due.After(r.now); n++ {
-		if r.skipsAfter(n) {
-			r.skipTicks()
+	for n := 0; e.Runs() && !e.Ticks.Due.After(e.Clock.Now); n++ {
+		if e.Ticks.SkipsAfter(n) {
+			e.Ticks.Skip(e.Ticks.Overdue(e.Clock.Now))
 			return
 		}
-		r.runUnrecordedTick()
+		r.runNextTick(false)
 	}
 }
 
-// runUnrecordedTick is like runTick, in a room that is not journaling.
-func (r *Room) runUnrecordedTick() {
-	dt := r.ticks.every * time.Duration(1+r.ticks.left)
-	r.ticks.left = 0
-	r.ticks.due = r.ticks.due.Add(r.ticks.every)
+// tickRecorded implements Tick while the room is journaling.
+func (r *Room) tickRecorded() {
+	e := &r.env
+	if !e.Ticks.On {
+		graces := r.members.GraceEnds()
+		if e.Runs() && (r.timerDue() || !graces.IsZero() && !graces.After(e.Clock.Wall)) {
+			e.Record(journal.Entry{Kind: journal.Clock})
+			r.expire()
+			r.runTimers()
+		}
+		return
+	}
+	for n := 0; e.Runs() && !e.Ticks.Due.After(e.Clock.Wall); n++ {
+		if e.Ticks.SkipsAfter(n) {
+			overdue := e.Ticks.Overdue(e.Clock.Wall)
+			e.Write(journal.Entry{Kind: journal.Pass, Count: overdue})
+			e.Ticks.Skip(overdue)
+			return
+		}
+		r.runNextTick(true)
+	}
+}
+
+// runNextTick runs the timers that are due, and one tick. recorded is set in a room that is journaling.
+func (r *Room) runNextTick(recorded bool) {
+	e := &r.env
+	if recorded {
+		e.Ticks.Reserved = e.Ticks.Count + 1
+		e.Write(journal.Entry{Kind: journal.Reserve, Count: e.Ticks.Reserved})
+		r.runCountedTick()
+		return
+	}
+	dt := e.Ticks.Take()
 	r.runTimers()
-	if r.runs() {
-		r.ticks.ran++
-		r.onTick(dt)
+	if e.Runs() {
+		e.Ticks.NoteRun()
+		r.calls.Tick(dt)
 	}
 }
 
-// TicksTook reports how long the n ticks of the last call of Tick took. Ticks
-// that keep exceeding their interval can never catch up, and trying would only
-// delay inputs and output. Tick then runs one at a time, until one is faster.
-func (r *Room) TicksTook(n uint64, d time.Duration) {
-	if n > 0 {
-		r.slowTicks = (r.slowTicks || n > 1) && d > time.Duration(n)*r.ticks.every
+// runCountedTick runs a tick that the journal has at its scheduled time, after the grace periods and timers that are due.
+func (r *Room) runCountedTick() {
+	e := &r.env
+	e.Clock.Now = deadline.NotBefore(e.Ticks.Due, e.Clock.Now)
+	e.Trace(&journal.Entry{Kind: journal.Tick, Now: e.Clock.Now, Tick: e.Ticks.Count, Seq: e.Seq})
+	dt := e.Ticks.Take()
+	e.Ticks.Count++
+	e.Ticks.NoteRun()
+	r.expire()
+	if e.Runs() {
+		r.runTimers()
+	}
+	if e.Runs() {
+		r.calls.Tick(dt)
 	}
 }
 
-// skipsAfter reports whether a call of Tick that has run n ticks skips the rest.
-func (r *Room) skipsAfter(n int) bool { return n > maxCatchUp || n > 0 && r.slowTicks }
-
-// skipTicks skips all ticks that are due.
-func (r *Room) skipTicks() {
-	r.passTicks(uint64(r.now.Sub(r.ticks.due)/r.ticks.every) + 1)
+// runTimers fires the handler's timers that are due, and the deadlines of other parts, unless an outage holds them.
+func (r *Room) runTimers() {
+	if !r.env.Clock.HoldsTimers() {
+		r.eachPart(nil, part.Part.Fire)
+	}
 }
 
-func (r *Room) passTicks(n uint64) {
-	r.ticks.due = r.ticks.due.Add(time.Duration(n) * r.ticks.every)
-	r.ticks.left += int64(n)
-	r.ticks.skipped += n
+// due returns the time of the first of those, or zero.
+func (r *Room) due() (first time.Time) {
+	r.eachPart(nil, func(p part.Part) { first = deadline.Earlier(first, p.Due()) })
+	return first
 }
 
-// omitTicks drops the ticks that are overdue, without adding them to the next one's dt.
-func (r *Room) omitTicks() {
-	if late := r.now.Sub(r.ticks.due); late > 0 {
-		r.ticks.due = r.ticks.due.Add(late.Truncate(r.ticks.every))
+// nextTimer returns when it may fire, or zero.
+func (r *Room) nextTimer() time.Time {
+	due := r.due()
+	if due.IsZero() {
+		return due
+	}
+	return due.Add(r.timers.Delay())
+}
+
+// timerDue reports whether that has come.
+func (r *Room) timerDue() bool {
+	at := r.nextTimer()
+	return !at.IsZero() && !at.After(r.env.Clock.Wall)
+}
+
+// Rest makes ticks and timers wait, or go on. An alarm does not wait. No tick's dt includes the rest.
+func (r *Room) Rest(now time.Time, rests bool) {
+	switch {
+	case rests == r.lifetime.Rests() || !r.passTo(now):
+	case rests:
+		r.lifetime.SetActivity(lifetime.Resting)
+	default:
+		r.lifetime.SetActivity(lifetime.Active)
+		r.outage.EndRest()
+	}
+}
+
+// Stalled tells the room that its host has stood still since the given time. Inputs may still be on their way. A host that
+// keeps the room's events queued, and does not call Tick, calls it with now when it begins that, and before it continues.
+func (r *Room) Stalled(now, since time.Time) {
+	if c := &r.env.Clock; r.outage.NoticesStall() {
+		seen := c.Now // before the room's time advances
+		r.beginEvent(now)
+		r.outage.Stall(c.RoomTime(since), seen, c.RoomTime(now))
+	}
+}
+
+// Slept tells the room that the machine was suspended for at most d, which the monotonic clock does not count, and that the
+// real time is now is. Timers may have expired meanwhile. Grace periods and ticks continue where they were, because no client
+// could reconnect.
+func (r *Room) Slept(now time.Time, d time.Duration, is time.Time) {
+	if d = min(d, is.Sub(r.Clock(now))); d > 0 {
+		r.env.Clock.Skip(d)
+		r.env.Ticks.Shift(d)
+		r.members.Slept(d)
 	}
 }

@@ -55,8 +55,8 @@ func TestMissedTicks(t *testing.T) {
 			now := st.Next().Add(time.Duration(tc.missed)*100*time.Millisecond + 50*time.Millisecond)
 			st.Tick(now)
 			st.called(tc.calls)
-			if st.TicksSkipped() != tc.skipped {
-				t.Errorf("%d skipped, want %d", st.TicksSkipped(), tc.skipped)
+			if st.Ticks().Skipped() != tc.skipped {
+				t.Errorf("%d skipped, want %d", st.Ticks().Skipped(), tc.skipped)
 			}
 			if next := st.Next(); next.Sub(now) != 50*time.Millisecond {
 				t.Errorf("the next tick is %s away", next.Sub(now))
@@ -83,14 +83,14 @@ func TestRoomsTickSpreadInTime(t *testing.T) {
 func TestTimers(t *testing.T) {
 	s := &script{}
 	st := open(t, s, nil)
-	st.SetTimer("b", 2*time.Second)
-	st.SetTimer("a", 2*time.Second)
-	st.SetTimer("moved", time.Second)
-	st.SetTimer("moved", 3*time.Second)
-	st.SetTimer("stopped", time.Second)
-	st.StopTimer("stopped")
-	st.SetTimer("stops c", 4*time.Second)
-	st.SetTimer("then c", 4*time.Second)
+	st.API().SetTimer("b", 2*time.Second)
+	st.API().SetTimer("a", 2*time.Second)
+	st.API().SetTimer("moved", time.Second)
+	st.API().SetTimer("moved", 3*time.Second)
+	st.API().SetTimer("stopped", time.Second)
+	st.API().StopTimer("stopped")
+	st.API().SetTimer("stops c", 4*time.Second)
+	st.API().SetTimer("then c", 4*time.Second)
 	s.timer = func(r rooms.Room, name string) {
 		switch name {
 		case "stops c":
@@ -117,7 +117,7 @@ func TestTimers(t *testing.T) {
 func TestTimersRunAtTicks(t *testing.T) {
 	s := &script{}
 	st := tickingRoom(t, s, "x")
-	st.SetTimer("now", 0)
+	st.API().SetTimer("now", 0)
 	tick := st.Next()
 	st.Tick(tick.Add(-1))
 	st.called("")
@@ -142,8 +142,8 @@ func TestTimerBound(t *testing.T) {
 
 func TestTimersOutliveTheRoom(t *testing.T) {
 	st := open(t, &script{}, nil)
-	st.SetTimer("missed", time.Second)
-	st.SetTimer("to come", time.Minute)
+	st.API().SetTimer("missed", time.Second)
+	st.API().SetTimer("to come", time.Minute)
 	body := st.saves()
 	st.now = st.now.Add(10 * time.Second)
 	s := &script{}
@@ -177,34 +177,7 @@ func TestGrace(t *testing.T) {
 	st.called("")
 	st.sleep(time.Minute)
 	st.called("leave:1:1 leave:3:1")
-	if st.Len() != 1 || st.Connected() != 1 {
-		t.Errorf("%d members, %d connected", st.Len(), st.Connected())
-	}
-}
-
-// Rooms tick in slots that they share, spread over the length of a tick.
-func TestTicksAreSpreadInSlots(t *testing.T) {
-	began := time.Unix(1_000_000, 123_456)
-	used := map[time.Duration]int{}
-	kind := &rooms.Kind{TickRate: 20}
-	const rooms = 200
-	for i := range rooms {
-		var tk ticks
-		r := &Room{now: began}
-		r.cfg.Kind, r.cfg.Room = kind, wire.RoomID(fmt.Sprint("chat/", i))
-		tk.open(r)
-		after := tk.due.Sub(began)
-		if after <= 0 || after > 50*time.Millisecond+slot || tk.due.UnixNano()%int64(slot) != 0 {
-			t.Fatalf("room %d first ticks after %s", i, after)
-		}
-		used[time.Duration(tk.due.UnixNano())%(50*time.Millisecond)]++
-	}
-	if len(used) != 20 {
-		t.Errorf("%d slots of 20 are used", len(used))
-	}
-	for at, n := range used {
-		if n > rooms/20*3 {
-			t.Errorf("%d of %d rooms tick at %s", n, rooms, at)
-		}
+	if st.Roster().Len() != 1 || st.Roster().Connected() != 1 {
+		t.Errorf("%d members, %d connected", st.Roster().Len(), st.Roster().Connected())
 	}
 }

@@ -144,7 +144,7 @@ type line struct {
 func (l *line) Handle() wire.Handle                 { return l.handle }
 func (l *line) SendAhead(peer.Kind, []byte, []byte) {}
 func (l *line) Send(kind peer.Kind, head, tail []byte) {
-	l.zone.out = append(l.zone.out, zoneFrame{l, kind, append(bytes.Clone(head), tail...), l.zone.room.Depends()})
+	l.zone.out = append(l.zone.out, zoneFrame{l, kind, append(bytes.Clone(head), tail...), l.zone.room.Commit().Depends()})
 }
 
 const zoneGrace = 8 * time.Second
@@ -268,7 +268,7 @@ func (w *atlas) deliver(o *orderInFlight) {
 }
 
 func (w *atlas) reply(o *orderInFlight) {
-	if o != nil && (o.err != nil || o.replier != nil && o.replier.IsDurable(o.kept)) {
+	if o != nil && (o.err != nil || o.replier != nil && o.replier.Commit().Durable(o.kept)) {
 		w.answer(o, o.answer, o.err)
 	}
 }
@@ -281,7 +281,7 @@ func (w *atlas) timeOut(o *orderInFlight) {
 
 func (w *atlas) answer(o *orderInFlight, a transfer.SeatResponse, err error) {
 	if o.asker != nil && o.asker == o.from.room {
-		if wire.CodeOf(err) != nil && wire.CodeOf(err).Code == wire.CodeRoomClosed && o.asker.ending.on { // each waits for the other
+		if wire.CodeOf(err) != nil && wire.CodeOf(err).Code == wire.CodeRoomClosed && o.asker.env.Closed() { // each waits for the other
 			for _, g := range o.order.Members {
 				w.excused[g.ID] = true
 			}
@@ -405,7 +405,7 @@ func (w *atlas) flush() {
 		for _, o := range r.requests(w.now).seats {
 			w.orders = append(w.orders, &orderInFlight{from: z, asker: r, order: o, to: w.zone(o.Room)})
 		}
-		if s := transfer.Save(&r.transfers.out, &r.transfers.in); r.ending.on && s.Incoming != nil {
+		if s := transfer.Save(&r.members.Transit.Out, &r.members.Transit.In); r.env.Closed() && s.Incoming != nil {
 			for _, x := range s.Reserved {
 				w.excused[x.Member.ID] = true
 			}
@@ -423,7 +423,7 @@ func (z *zone) start(change func(*Config)) {
 	change(&cfg)
 	r, err := newRouted(cfg, w.now)
 	w.must(err)
-	if why := r.Diverged(); why != "" {
+	if why := r.Recovery().Diverged(); why != "" {
 		w.t.Fatalf("replay of %s: %s", z.id, why)
 	}
 	z.room = r
@@ -436,11 +436,11 @@ func (z *zone) create(by wire.Instance) {
 }
 
 func (z *zone) append() {
-	if z.room == nil || !z.room.Journaled() {
+	if z.room == nil || !z.room.Commit().Journaling() {
 		return
 	}
 	_, entries := z.room.Entries()
-	z.entries, z.written = append(z.entries, entries...), z.room.Recorded()
+	z.entries, z.written = append(z.entries, entries...), z.room.Commit().LastEntry()
 	z.room.Appended(z.w.now, z.written)
 	z.w.flush()
 }
@@ -450,8 +450,8 @@ func (z *zone) save() {
 	if z.append(); z.room == nil {
 		return
 	}
-	done := z.room.ending.on && !z.room.HasRedirects()
-	body, cut, err := z.room.Encode()
+	done := z.room.env.Closed() && !z.room.Roster().HasRedirects()
+	body, cut, err := z.room.Encoder().Encode()
 	z.w.must(err)
 	z.body, z.base, z.entries = body, cut.Journal(), nil
 	z.room.Saved(z.w.now, cut)
@@ -496,10 +496,18 @@ func (z *zone) forget() {
 	if z.room == nil {
 		return
 	}
+	z.room.ownTravel()
+	z.room.members.Transit.In.Activate()
 	for i := range wire.MemberID(2 * transfer.PastBlock) {
-		z.room.activeTransfers().in.Remember(1000+i, 1)
+		z.room.members.Transit.In.Remember(1000+i, 1)
 	}
-	z.room.departed, z.room.kicked = nil, nil
+	past := z.room.contents()
+	for _, k := range slices.Clone(past.Kicked) {
+		z.room.members.ForgetPast(k.ID)
+	}
+	for _, d := range slices.Clone(past.Departed) {
+		z.room.members.ForgetPast(d.ID)
+	}
 }
 
 // check returns the room of each traveller that is in one.
@@ -509,7 +517,8 @@ func (w *atlas) check() map[wire.MemberID]*zone {
 		if z.room == nil {
 			continue
 		}
-		for id := range z.room.members {
+		for m := range z.room.members.Each {
+			id := m.WireID
 			if other := where[id]; other != nil {
 				w.t.Fatalf("member %d is in %s and in %s", id, other.id, z.id)
 			}
@@ -539,7 +548,7 @@ func (w *atlas) finish() {
 		}
 	}
 	for _, z := range w.zones {
-		if r := z.room; r != nil && (r.HasRedirects() || r.awaitsMembers() || r.ending.on) {
+		if r := z.room; r != nil && (r.Roster().HasRedirects() || r.awaitsMembers() || r.env.Closed()) {
 			w.t.Fatalf("%s can't be unloaded", z.id)
 		}
 	}
@@ -549,8 +558,8 @@ func (w *atlas) finish() {
 func (w *atlas) describe() (text string) {
 	for _, z := range w.zones {
 		if z.room != nil {
-			for _, l := range transfer.Save(&z.room.transfers.out, &z.room.transfers.in).Redirects {
-				text += fmt.Sprintf("\n%s (closed: %t) leads %+v", z.id, z.room.ending.on, *l)
+			for _, l := range transfer.Save(&z.room.members.Transit.Out, &z.room.members.Transit.In).Redirects {
+				text += fmt.Sprintf("\n%s (closed: %t) leads %+v", z.id, z.room.env.Closed(), *l)
 			}
 		}
 	}

@@ -22,14 +22,14 @@ func (st *stage) lead(to rooms.To, ids ...wire.MemberID) {
 	st.t.Helper()
 	var who []rooms.Member
 	for _, id := range ids {
-		who = append(who, st.members[id])
+		who = append(who, st.members.Get(id))
 	}
-	if name, err := st.StartLead(to, who); err != nil || name == "" {
+	if name, err := st.api.StartLead(to, who); err != nil || name == "" {
 		st.t.Fatal(name, err)
 	}
 }
 
-func (r *Room) awaitsMembers() bool { return r.transfers.in.Seats() > 0 }
+func (r *Room) awaitsMembers() bool { return r.members.Transit.In.Seats() > 0 }
 
 // orders returns the orders that are due.
 func (st *stage) orders() (all []transfer.SeatRequest) {
@@ -43,10 +43,10 @@ func (st *stage) expects(o transfer.SeatRequest) transfer.SeatResponse {
 	if err != nil {
 		st.t.Fatal(err)
 	}
-	if !st.IsDurable(kept) {
+	if !st.Commit().Durable(kept) {
 		st.saves()
 	}
-	if !st.IsDurable(kept) {
+	if !st.Commit().Durable(kept) {
 		st.t.Fatal("places are not durable after a checkpoint")
 	}
 	return a
@@ -82,7 +82,7 @@ func TestMembersAreLedOn(t *testing.T) {
 
 	lobby.lead(match, 1, 3, 1)
 	lobby.called(fmt.Sprintf("leave:1:%d leave:3:%d", rooms.Led, rooms.Led))
-	lobby.All().Send([]byte("for 2"))
+	lobby.API().All().Send([]byte("for 2"))
 	lobby.want(lobby.a, "but+1=1:for 2")
 	if n := len(lobby.orders()); n != 0 {
 		t.Fatalf("%d orders before they are durable", n)
@@ -104,7 +104,7 @@ func TestMembersAreLedOn(t *testing.T) {
 	lobby.want(lobby.b, "led:3.1:match/x7.2")
 
 	for _, id := range []wire.MemberID{1, 3} {
-		if !lobby.HasRedirects() {
+		if !lobby.Roster().HasRedirects() {
 			t.Error("the room forgets members that have not come")
 		}
 		next.attach(next.a, id, 2, peer.WhyResume, wire.Position{})
@@ -117,7 +117,7 @@ func TestMembersAreLedOn(t *testing.T) {
 		o = lobby.orders()[0]
 		lobby.Finish(lobby.now, SeatResult{o, next.expects(o), nil})
 	}
-	if lobby.orders(); lobby.HasRedirects() || next.awaitsMembers() {
+	if lobby.orders(); lobby.Roster().HasRedirects() || next.awaitsMembers() {
 		t.Error("somebody is still awaited")
 	}
 }
@@ -203,8 +203,8 @@ func TestLedOnByOnesOwnJoin(t *testing.T) {
 	lobby.saves()
 	lobby.want(lobby.a, "led:1.1:match/x7.2")
 	lobby.want(lobby.b, "led:2.1:match/x7.2")
-	if lobby.Len() != 0 {
-		t.Errorf("%d members", lobby.Len())
+	if lobby.Roster().Len() != 0 {
+		t.Errorf("%d members", lobby.Roster().Len())
 	}
 }
 
@@ -219,8 +219,8 @@ func TestMemberIsLedBack(t *testing.T) {
 	next.saves()
 	back := next.carryOut(lobby)
 	lobby.attach(lobby.a, 1, 4, peer.WhyResume, wire.Position{})
-	if lobby.Len() != 1 || next.Len() != 0 || lobby.HasRedirects() && lobby.transfers.out.Has(1) {
-		t.Errorf("%d members are back, %d are not", lobby.Len(), next.Len())
+	if lobby.Roster().Len() != 1 || next.Roster().Len() != 0 || lobby.Roster().HasRedirects() && lobby.members.Transit.Out.Has(1) {
+		t.Errorf("%d members are back, %d are not", lobby.Roster().Len(), next.Roster().Len())
 	}
 	lobby.a.took()
 	lobby.attach(lobby.b, 1, 1, peer.WhyResume, wire.Position{}) // with the first token
@@ -236,7 +236,7 @@ func TestRoomClosesBehindThem(t *testing.T) {
 		lobby := open(t, &script{}, func(c *Config) { c.Kind.Durability = kind })
 		lobby.joins(lobby.a, 1, 2)
 		lobby.lead(match, 1)
-		lobby.Close("done")
+		lobby.API().Close("done")
 		if kind != rooms.None() {
 			lobby.saves()
 		}
@@ -249,7 +249,7 @@ func TestRoomClosesBehindThem(t *testing.T) {
 func TestLeadsThatAreRefused(t *testing.T) {
 	lobby := open(t, &script{}, nil)
 	lobby.joins(lobby.a, 1)
-	one := []rooms.Member{lobby.members[1]}
+	one := []rooms.Member{lobby.members.Get(1)}
 	long := func(rooms.Member) any { return make([]byte, wire.MaxJoinData+1) }
 	for name, try := range map[string]struct {
 		to  rooms.To
@@ -263,8 +263,8 @@ func TestLeadsThatAreRefused(t *testing.T) {
 		"long data":  {rooms.To{Kind: "match", Join: long}, one},
 		"settings":   {rooms.To{Kind: "match", Configure: make([]byte, transfer.MaxSettings+1)}, one},
 	} {
-		if got, err := lobby.StartLead(try.to, try.who); err == nil || lobby.Len() != 1 {
-			t.Errorf("%s: led to %q, %d members left", name, got, lobby.Len())
+		if got, err := lobby.api.StartLead(try.to, try.who); err == nil || lobby.Roster().Len() != 1 {
+			t.Errorf("%s: led to %q, %d members left", name, got, lobby.Roster().Len())
 		}
 	}
 	if rooms.Transfer(nil, match, one...) == nil {
@@ -280,7 +280,7 @@ func TestReplayOfAGuestThatCame(t *testing.T) {
 	lobby.saves()
 	next := openMatch(t, &script{}, func(k *rooms.Kind) { k.Durability = rooms.Journal() })
 	next.expects(lobby.orders()[0])
-	body, base := next.saves(), next.Recorded()
+	body, base := next.saves(), next.Commit().LastEntry()
 	next.Entries()
 	next.attach(next.a, 1, 2, peer.WhyResume, wire.Position{})
 	_, entries := next.Entries()
@@ -296,7 +296,7 @@ func TestLeadWaitsForTheStore(t *testing.T) {
 	lobby.joins(lobby.a, 1)
 	lobby.lead(match, 1)
 	lobby.now = lobby.now.Add(time.Hour)
-	if n := len(lobby.orders()); n != 0 || !lobby.HasRedirects() {
+	if n := len(lobby.orders()); n != 0 || !lobby.Roster().HasRedirects() {
 		t.Errorf("%d orders before they are durable", n)
 	}
 	lobby.want(lobby.a, "")

@@ -27,14 +27,14 @@ func openZone(t *testing.T, name string, change func(*rooms.Kind)) *stage {
 // sendTo transfers a member to next with data. It returns the order, and the generation of the token.
 func (st *stage) sendTo(next *stage, id wire.MemberID, data string) (transfer.SeatRequest, wire.Generation) {
 	st.t.Helper()
-	st.lead(rooms.To{Kind: next.Kind(), Name: next.Name(), Join: func(rooms.Member) any { return []byte(data) }}, id)
+	st.lead(rooms.To{Kind: next.API().Kind(), Name: next.API().Name(), Join: func(rooms.Member) any { return []byte(data) }}, id)
 	st.saves()
 	all := st.orders()
 	o := all[len(all)-1]
 	st.Finish(st.now, SeatResult{o, next.expects(o), nil})
 	st.saves()
 	st.a.took()
-	return o, st.transfers.out.Of(id).Member(id).Stay.FirstGeneration()
+	return o, st.members.Transit.Out.Of(id).Member(id).Stay.FirstGeneration()
 }
 
 // arrives has a transferred member take its seat, and checks what Join gets.
@@ -70,11 +70,11 @@ func (st *stage) crowd(n int) {
 	for i := range wire.MemberID(n) {
 		st.joins(st.a, 1000+i)
 		st.lead(match, 1000+i)
-		st.Saved(st.now, st.Mark())
+		st.Saved(st.now, st.Encoder().Mark())
 		st.now = st.now.Add(transfer.MaxSeatPoll)
 		for _, o := range st.orders() {
 			st.Finish(st.now, SeatResult{o, transfer.SeatResponse{Incarnation: 8}, nil})
-			st.Saved(st.now, st.Mark())
+			st.Saved(st.now, st.Encoder().Mark())
 			st.Finish(st.now, SeatResult{o, transfer.SeatResponse{Incarnation: 8, Come: []wire.MemberID{1000 + i}}, nil})
 		}
 	}
@@ -99,7 +99,7 @@ func TestRepeatedOrderBringsNoOldData(t *testing.T) {
 		for _, wait := range []time.Duration{0, time.Hour} { // the Grace ends in between, or not
 			a, b, c, first, token := ring(t)
 			b.crowd(others)
-			if a.polls(b); a.HasRedirects() || b.awaitsMembers() {
+			if a.polls(b); a.Roster().HasRedirects() || b.awaitsMembers() {
 				t.Errorf("after %d others, a poll has reserved a seat", others)
 			}
 			if b.expects(first); others == 0 && b.awaitsMembers() {
@@ -133,7 +133,7 @@ func TestJoinIsRepeatedInARoomThatHasForgottenMembers(t *testing.T) {
 	a.crowd(3 * transfer.PastBlock)
 	body := a.saves()
 	a.joins(a.a, 1)
-	gen := a.members[1].gen
+	gen := a.members.Get(1).Gen
 	a.attach(a.a, 1, 1, peer.WhyJoin, wire.Position{}) // the gateway has missed the answer
 	if got := a.a.took(); gen == 1 || !strings.HasPrefix(got, fmt.Sprintf("joined:1.%d@", gen)) {
 		t.Errorf("generation %d, and the retry gets %s", gen, got)
@@ -155,8 +155,8 @@ func TestWayLastsAsLongAsTheSeat(t *testing.T) {
 			b.sleep(transfer.MaxSeatPoll)
 			a.polls(b)
 		}
-		if took := b.now.Sub(start); took != time.Minute || a.HasRedirects() {
-			t.Errorf("the seat lasted for %s, and the way is left: %t", took, a.HasRedirects())
+		if took := b.now.Sub(start); took != time.Minute || a.Roster().HasRedirects() {
+			t.Errorf("the seat lasted for %s, and the way is left: %t", took, a.Roster().HasRedirects())
 		}
 	}
 }
@@ -195,7 +195,7 @@ func TestDelayLosesNobody(t *testing.T) {
 		_, gen := a.sendTo(b, 1, "one")
 		b.sleep(time.Hour)
 		b.crowd(3 * transfer.PastBlock)
-		b.SetLocked(true)
+		b.API().SetLocked(true)
 		a = a.again(a.saves(), &script{}, nil)
 		a.carryOut(b)
 		b.arrives(1, gen, "one")
@@ -210,10 +210,10 @@ func TestSupersededCopyDecidesNoTransfer(t *testing.T) {
 	_, gen := b.sendTo(a, 1, "one")
 	a.arrives(1, gen, "one")
 	first, _ := a.sendTo(b, 1, "two")
-	if _, kept, err := stale.ReserveSeats(stale.now, "zone/a", first); err != nil || stale.IsDurable(kept) {
+	if _, kept, err := stale.ReserveSeats(stale.now, "zone/a", first); err != nil || stale.Commit().Durable(kept) {
 		t.Errorf("the stale copy, which still has the member, answers without the store: %v", err)
 	}
-	if a.polls(stale); !a.HasRedirects() {
+	if a.polls(stale); !a.Roster().HasRedirects() {
 		t.Error("its answer to a poll has ended the transfer")
 	}
 }
@@ -223,10 +223,10 @@ func TestClosedRoomDoesNotWaitForATargetThatHasEnded(t *testing.T) {
 		a, b := openZone(t, "a", nil), openZone(t, "b", nil)
 		a.joins(a.a, 1)
 		a.sendTo(b, 1, "")
-		a.Close("done")
+		a.API().Close("done")
 		a.now = a.now.Add(transfer.MaxSeatPoll)
 		a.Finish(a.now, SeatResult{a.orders()[0], transfer.SeatResponse{}, wire.Refuse(code, "")})
-		if a.orders(); a.HasRedirects() {
+		if a.orders(); a.Roster().HasRedirects() {
 			t.Errorf("it stays after %s", code)
 		}
 	}
@@ -253,11 +253,11 @@ func TestClosedRoomsDoNotWaitForEachOtherForever(t *testing.T) {
 	a, b := openZone(t, "a", nil), openZone(t, "b", nil)
 	for _, pair := range [][2]*stage{{a, b}, {b, a}} {
 		pair[0].joins(pair[0].a, 1)
-		pair[0].lead(rooms.To{Kind: "zone", Name: pair[1].Name()}, 1)
-		pair[0].Close("done")
+		pair[0].lead(rooms.To{Kind: "zone", Name: pair[1].API().Name()}, 1)
+		pair[0].API().Close("done")
 		pair[0].saves()
 	}
-	for ; a.HasRedirects(); a.now = a.now.Add(time.Second) {
+	for ; a.Roster().HasRedirects(); a.now = a.now.Add(time.Second) {
 		for _, o := range a.orders() {
 			_, _, err := b.ReserveSeats(b.now, "zone/a", o)
 			a.Finish(a.now, SeatResult{o, transfer.SeatResponse{}, err})
@@ -315,7 +315,7 @@ func TestRequestThatTransfersOrClosesIsAnswered(t *testing.T) {
 		for what, want := range map[string]string{"lead": led, "lead, close": led, "close": "gone:room_closed:done"} {
 			st := openPorter(t, d)
 			st.Request(st.now, st.a, peer.Who{Handle: 1, Member: 1, Generation: 1}, 1, 0, []byte(what))
-			if st.saves(); st.HasRedirects() {
+			if st.saves(); st.Roster().HasRedirects() {
 				st.carryOut(openMatch(t, &script{}, nil))
 			}
 			st.want(st.a, answer+want)
@@ -353,20 +353,20 @@ func TestPartingMemberGetsNoChangeAfterMissedOnes(t *testing.T) {
 		st, s := openInn(t, nil)
 		change := func() {
 			s.table.Round++
-			st.All().Ephemeral(nil)
+			st.API().All().Ephemeral(nil)
 			st.Share(st.now)
 			st.a.got = slices.DeleteFunc(st.a.got, func(f string) bool { return strings.HasSuffix(f, "~") })
 		}
 		if strings.HasPrefix(how, "led") {
 			st.lead(match, 1)
 		} else {
-			st.Kick(st.members[1], "out")
+			st.API().Kick(st.members.Get(1), "out")
 		}
 		change()
 		st.got(st.a, "all=state")
 		change()
 		st.got(st.a, "but+1=state")
-		if st.saves(); st.HasRedirects() {
+		if st.saves(); st.Roster().HasRedirects() {
 			st.carryOut(openMatch(t, &script{}, nil))
 		}
 		change()
@@ -393,15 +393,15 @@ func TestReplayedLeadMeetsTheSameBounds(t *testing.T) {
 	lobby.input(lobby.a, 1, 1, 1, "")
 	lobby.saves()
 	o := lobby.carryOut(openMatch(t, &script{}, nil))
-	body, base := lobby.saves(), lobby.Recorded()
+	body, base := lobby.saves(), lobby.Commit().LastEntry()
 	lobby.Entries()
 	lobby.Finish(lobby.now, SeatResult{o, transfer.SeatResponse{Epoch: 8, Come: first}, nil})
 	lobby.joins(lobby.a, 99)
 	lobby.input(lobby.a, 99, 1, 1, "")
 	_, entries := lobby.Entries()
 	again := lobby.again(body, s, func(c *Config) { c.Journal, c.JournalBase = entries, base })
-	if lobby.Len() != 0 || again.Len() != 0 {
-		t.Errorf("%d members are left, and %d after a replay", lobby.Len(), again.Len())
+	if lobby.Roster().Len() != 0 || again.Roster().Len() != 0 {
+		t.Errorf("%d members are left, and %d after a replay", lobby.Roster().Len(), again.Roster().Len())
 	}
 }
 
@@ -419,14 +419,14 @@ func TestGuestOfAnOlderHost(t *testing.T) {
 func TestRejectedSeatRequestLeavesNoTransferState(t *testing.T) {
 	st := openZone(t, "b", nil)
 	o := transfer.SeatRequest{Members: []transfer.Member{{ID: 7, Stay: 2}}}
-	st.SetLocked(true)
+	st.API().SetLocked(true)
 	if a := st.expects(o); len(a.Refused) != 1 {
 		t.Fatalf("a locked room responded with %+v", a)
 	}
 	if s := st.contents().Incoming; s != nil {
 		t.Errorf("after a rejection, the checkpoint has %+v", s)
 	}
-	st.SetLocked(false)
+	st.API().SetLocked(false)
 	if st.expects(o); st.contents().Incoming == nil {
 		t.Error("after a reservation, the checkpoint has no transfer state")
 	}

@@ -12,6 +12,10 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
+	"github.com/limpet-games/limpet/rooms/internal/actor/panics"
+	"github.com/limpet-games/limpet/rooms/internal/actor/record"
+	"github.com/limpet-games/limpet/rooms/internal/save/codec"
 	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -43,7 +47,7 @@ type world struct {
 
 type storing struct {
 	body []byte
-	cut  CheckpointMark
+	cut  record.Mark
 }
 
 type staleInput struct {
@@ -174,10 +178,10 @@ func (w *world) step(word uint32) {
 	}
 	w.room.Flush(w.now)
 	if err := w.room.Failure(); err != nil {
-		w.t.Fatalf("%v\n%s", err, err.(*Panic).Stack)
+		w.t.Fatalf("%v\n%s", err, err.(*panics.Error).Stack)
 	}
-	if n := w.room.Connected(); n < 0 || n > w.room.Len() {
-		w.t.Fatalf("%d of %d connected", n, w.room.Len())
+	if n := w.room.Roster().Connected(); n < 0 || n > w.room.Roster().Len() {
+		w.t.Fatalf("%d of %d connected", n, w.room.Roster().Len())
 	}
 }
 
@@ -321,7 +325,7 @@ func (w *world) rebind(g *gate, arg uint32) {
 }
 
 func (w *world) save(arg uint32) {
-	body, cut, err := w.room.Encode()
+	body, cut, err := w.room.Encoder().Encode()
 	w.must(err)
 	if w.room.Dirty() || w.room.Urgent() {
 		w.t.Fatalf("dirty right after Encode")
@@ -358,7 +362,7 @@ func (w *world) crash(arg uint32) {
 
 // move takes the room live to another copy; gateways follow it by and by.
 func (w *world) move(arg uint32) {
-	body, cut, err := w.room.Encode()
+	body, cut, err := w.room.Encoder().Encode()
 	w.must(err)
 	baggage, err := w.room.Pack(w.now)
 	w.must(err)
@@ -402,21 +406,21 @@ func (w *world) race(p *player, g *gate, arg uint32) {
 	}
 	p.inbox = nil
 	p.attach(g, peer.WhyResume)
-	m := w.room.members[p.id]
-	if p.asking || m == nil || m.port == nil || !p.up() {
+	m := w.room.members.Get(p.id)
+	if p.asking || m == nil || !m.IsBound() || !p.up() {
 		return
 	}
 	rival := &gate{w: w, handle: g.handle + 5, attached: map[wire.MemberID]*player{}, silent: true}
-	first := m.gen
+	first := m.Gen
 	w.room.Attach(w.now, rival, peer.Attach{
 		Handle: rival.handle, Member: p.id, Generation: p.token, Instance: p.instance, Why: peer.WhyResume,
 		Incarnation: 7, At: p.pos, Room: "scribe/x", Data: []byte("hi"),
 	})
-	if m = w.room.members[p.id]; m == nil {
+	if m = w.room.members.Get(p.id); m == nil {
 		return // its kick, by what was said on its return
 	}
-	if m.port == nil || m.port.Port != Port(rival) || m.gen <= first || p.up() {
-		w.t.Fatalf("two connections raced with token %d of member %d: held by %v in generation %d after %d", p.token, p.id, m.port, m.gen, first)
+	if !m.IsBound() || m.Port() != Port(rival) || m.Gen <= first || p.up() {
+		w.t.Fatalf("two connections raced with token %d of member %d: held by %v in generation %d after %d", p.token, p.id, m.Port(), m.Gen, first)
 	}
 	w.races++
 	w.room.PortDown(w.now, rival)
@@ -441,31 +445,31 @@ func (w *world) staleInput(arg uint32) {
 		return
 	}
 	s := w.stale[int(arg)%len(w.stale)]
-	m := w.room.members[s.w.Member]
-	if m == nil || m.gen == s.w.Generation {
+	m := w.room.members.Get(s.w.Member)
+	if m == nil || m.Gen == s.w.Generation {
 		return
 	}
 	before := fmt.Sprintf("%+v", *w.room.contents())
-	port := m.port
+	port := m.Port()
 	payload := make([]byte, 25)
-	for n, first := m.applied, m.applied; n < first+3; n++ {
+	for n, first := m.Applied, m.Applied; n < first+3; n++ {
 		w.room.Input(w.now, s.g, s.w, n, payload)
 		w.room.Leave(w.now, s.g, s.w, n)
 		w.room.Skip(w.now, s.g, s.w, n+1, n+1)
 	}
 	w.room.Detach(w.now, s.g, s.w)
-	if after := fmt.Sprintf("%+v", *w.room.contents()); after != before || m.port != port {
+	if after := fmt.Sprintf("%+v", *w.room.contents()); after != before || m.Port() != port {
 		w.t.Fatalf("a stale connection changed the room from\n%s to\n%s", before, after)
 	}
 }
 
 // roundTrip checks that what Encode gives decodes to the same.
 func (w *world) roundTrip() {
-	a, _, err := w.room.Encode()
+	a, _, err := w.room.Encoder().Encode()
 	w.must(err)
 	again, err := New(w.config(a), w.now)
 	w.must(err)
-	b, _, err := again.Encode()
+	b, _, err := again.Encoder().Encode()
 	w.must(err)
 	if !bytes.Equal(a, b) {
 		w.t.Fatalf("decoded state differs:\n%x\n%x", a, b)
@@ -478,9 +482,9 @@ func (w *world) checkKick(id wire.MemberID, code wire.Code) {
 		return
 	}
 	w.kicks++
-	var s saved
-	w.must(decMode.Unmarshal(w.stored, &s))
-	if !slices.ContainsFunc(s.Kicked, func(k kickedID) bool { return k.ID == id }) {
+	var s checkpoint.Body
+	w.must(codec.Decoding.Unmarshal(w.stored, &s))
+	if !slices.ContainsFunc(s.Kicked, func(k checkpoint.Kicked) bool { return k.ID == id }) {
 		w.t.Fatalf("member %d hears that it was kicked, and the store does not know", id)
 	}
 }
@@ -504,17 +508,17 @@ func (w *world) settle() {
 		}
 		w.room.Flush(w.now)
 	}
-	book := w.room.game.handler.(*scribe).book
+	book := w.room.calls.Game.Handler.(*scribe).book
 	for _, p := range w.players {
-		m := w.room.members[p.id]
+		m := w.room.members.Get(p.id)
 		if !p.joined || p.leaving || m == nil || !p.up() {
 			continue
 		}
-		if m.applied != p.next-1 || len(p.kept) > 0 {
-			w.t.Fatalf("player %d sent up to %d; applied %d, durable %d, kept %d", p.i, p.next-1, m.applied, m.durable, len(p.kept))
+		if m.Applied != p.next-1 || len(p.kept) > 0 {
+			w.t.Fatalf("player %d sent up to %d; applied %d, durable %d, kept %d", p.i, p.next-1, m.Applied, m.Durable, len(p.kept))
 		}
-		if p.count != m.count() {
-			w.t.Fatalf("player %d got %d messages of %d", p.i, p.count, m.count())
+		if p.count != m.Count() {
+			w.t.Fatalf("player %d got %d messages of %d", p.i, p.count, m.Count())
 		}
 		checkBook(w.t, p, book.Applied[string(p.instance[:])])
 	}

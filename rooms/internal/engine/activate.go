@@ -295,7 +295,7 @@ func (h *Host) claimAndStart(ctx context.Context, f *pendingActivation) (directo
 	if f.floor > 0 {
 		fault.Point("takeover.loaded")
 	}
-	stopped := r.actor.Stopped()
+	stopped := r.actor.Origin().FollowsCleanStop()
 	r.idle, r.lastUsed = watchOf(f, &g), start.LastUsed
 	if f.floor > 0 && g.Data != nil && !stopped && !f.unrequested && h.table.starting() >= massFailover {
 		r.save.PostponeFirst(r.began)

@@ -165,9 +165,9 @@ func (c *lookupCommand) run(now time.Time, r *room) (_ Await, err error) {
 	}
 	if r.readNeedsWrite() {
 		c.reply, err = r.actor.RecordLookup(now, c.Lookup)
-		return Journaled(r.actor.Depends()), err
+		return Journaled(r.actor.Commit().Depends()), err
 	}
-	entry := r.actor.Depends()
+	entry := r.actor.Commit().Depends()
 	c.reply, err = r.actor.HandleLookup(now, c.Lookup)
 	return Journaled(entry), err
 }
@@ -175,5 +175,5 @@ func (c *lookupCommand) run(now time.Time, r *room) (_ Await, err error) {
 // readNeedsWrite reports whether a read must wait for an entry of its own, and not only for those before it. That entry
 // stores what ticks have changed, or proves that no other host has taken the room over.
 func (r *room) readNeedsWrite() bool {
-	return r.actor.Ticks() || !r.host.lease.Granted() || !r.HoldsClaim()
+	return r.actor.Ticks().On || !r.host.lease.Granted() || !r.HoldsClaim()
 }

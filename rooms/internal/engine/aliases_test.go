@@ -45,10 +45,10 @@ func TestRehearsalLearnsOfALiveRoomsAliases(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := a.CheckAliases(); err == nil || !strings.Contains(err.Error(), "State.Loot and State.Share") {
+			if err := a.Encoder().CheckAliases(); err == nil || !strings.Contains(err.Error(), "State.Loot and State.Share") {
 				t.Errorf("got %v, want both names", err)
 			}
-			if got := a.Handler().(*looter); got.Loot["gem"] != 9 || got.Share["gem"] != 9 {
+			if got := a.Game().Handler.(*looter); got.Loot["gem"] != 9 || got.Share["gem"] != 9 {
 				t.Errorf("has saved %+v", got)
 			}
 		})

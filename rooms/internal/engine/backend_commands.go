@@ -5,7 +5,8 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/base/reason"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
+	"github.com/limpet-games/limpet/rooms/internal/actor/command"
 	"github.com/limpet-games/limpet/rooms/internal/engine/inflight"
 	"github.com/limpet-games/limpet/rooms/internal/engine/receipts"
 	"github.com/limpet-games/limpet/rooms/internal/save/commit"
@@ -24,17 +25,17 @@ type Commands struct {
 
 // backendCommand is a backend's command in flight through a room's loop.
 type backendCommand struct {
-	tell    actor.Command
+	tell    command.Command
 	archive *receipts.Archive // loaded, if tell has a key
 
 	// Set before the response.
-	told        actor.Answer
+	told        command.Answer
 	foundClosed bool // the room rejected tell because it has closed for good
 }
 
 // Send delivers a backend's command to a live room, and returns the response once its effects are durable. After
 // CodeTimeout the command may have taken effect; after CodeBusy or CodeUnavailable it has not.
-func (cs *Commands) Send(ctx context.Context, id wire.RoomID, c actor.Command) ([]byte, error) {
+func (cs *Commands) Send(ctx context.Context, id wire.RoomID, c command.Command) ([]byte, error) {
 	free, err := cs.inFlight.Acquire()
 	if err != nil {
 		return nil, err
@@ -89,17 +90,17 @@ func (cs *Commands) MadeBy(ctx context.Context, id wire.RoomID, request wire.Ins
 // MadeWith is like MadeBy, but returns an error if the request created the room with different settings.
 func (cs *Commands) MadeWith(ctx context.Context, id wire.RoomID, request wire.Instance, settings []byte) (bool, error) {
 	receipt, err := cs.receiptOf(ctx, id, request)
-	if receipt != nil && receipt.Repeat(settings).Err != nil {
+	if receipt != nil && command.Repeat(receipt, settings).Err != nil {
 		return false, wire.Refuse(wire.CodeBadRequest, "the key was used with different settings")
 	}
 	return receipt != nil, err
 }
 
 // receiptOf returns the receipt of a request to a live room, or nil.
-func (cs *Commands) receiptOf(ctx context.Context, id wire.RoomID, request wire.Instance) (*actor.Receipt, error) {
-	var held *actor.Receipt
+func (cs *Commands) receiptOf(ctx context.Context, id wire.RoomID, request wire.Instance) (*checkpoint.Receipt, error) {
+	var held *checkpoint.Receipt
 	err := Instance{cs.table.find(id)}.Do(ctx, Command{Run: func(_ time.Time, l Loop) (Await, error) {
-		held = l.Actor().Receipt(request)
+		held = l.Actor().Commands().Receipt(request)
 		return Await{}, nil
 	}})
 	if err != nil {
@@ -116,7 +117,7 @@ func (cs *Commands) receiptOf(ctx context.Context, id wire.RoomID, request wire.
 // run passes the command to the handler. The response waits until it is durable.
 func (o *backendCommand) run(now time.Time, r *room) (Await, error) {
 	r.idle.Use()
-	var archived *actor.Receipt
+	var archived *checkpoint.Receipt
 	var err error
 	if o.archive != nil {
 		archived, err = o.archive.Find(o.tell.ID)
@@ -125,7 +126,7 @@ func (o *backendCommand) run(now time.Time, r *room) (Await, error) {
 		return Await{}, errNoReceipts(err)
 	}
 	if archived != nil {
-		o.told = archived.Repeat(o.tell.Data)
+		o.told = command.Repeat(archived, o.tell.Data)
 		return Await{until: untilAnswered}, nil
 	}
 	if e := o.refusal(r); e != nil {
@@ -150,12 +151,12 @@ func (o *backendCommand) run(now time.Time, r *room) (Await, error) {
 // refusal returns an error if the room cannot accept the command now. A repeated command is always accepted.
 func (o *backendCommand) refusal(r *room) *wire.Error {
 	switch {
-	case r.actor.HasReceipt(o.tell.ID):
+	case r.actor.Commands().HasReceipt(o.tell.ID):
 		return nil
 	case r.save.Paused():
 		return ErrWaitsForStore
 	case o.archive == nil:
 		return nil
 	}
-	return r.host.archives.Refusal(o.archive, r.actor.ReceiptsFull())
+	return r.host.archives.Refusal(o.archive, r.actor.Commands().ReceiptsFull())
 }

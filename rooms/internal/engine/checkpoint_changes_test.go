@@ -16,6 +16,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/journal"
 	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
 	"github.com/limpet-games/limpet/rooms/internal/save"
 	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
@@ -228,7 +229,7 @@ func TestDeltasAreResults(t *testing.T) {
 		s.play(3, 0)
 		l := s.load()
 		base, err := envelope.Open("tally", l.Data, snapshot.Journal{})
-		body, _, rest := actor.Fold(base.Body, 0, l.Journal.Entries)
+		body, _, rest := journal.Fold(base.Body, 0, l.Journal.Entries)
 		if err != nil || len(rest) > 0 || !bytes.Contains(body, []byte("move 4")) || bytes.Contains(base.Body, []byte("move 4")) {
 			s.Errorf("%d entries are no results, or lack the last move: %v", len(rest), err)
 		}

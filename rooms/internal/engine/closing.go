@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/record"
 	"github.com/limpet-games/limpet/rooms/internal/engine/claim"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -13,7 +13,7 @@ import (
 
 // closeRequest is a close that the room's code has requested.
 type closeRequest struct {
-	cut actor.CheckpointMark // what the tombstone makes durable
+	cut record.Mark // what the tombstone makes durable
 	end endedError
 }
 
@@ -23,8 +23,8 @@ func (r *room) closeRoom(now time.Time, code wire.Code, text string) error {
 	if r.Closes() {
 		return nil
 	}
-	r.actor.HoldAnnouncement(false)
-	r.close = &closeRequest{cut: r.actor.Mark(), end: endedError{code: code, text: text, told: true}}
+	r.actor.Ending().Hold(false)
+	r.close = &closeRequest{cut: r.actor.Encoder().Mark(), end: endedError{code: code, text: text, told: true}}
 	if !r.durable() {
 		r.host.table.running.Go(func() {
 			ctx, cancel := context.WithTimeout(r.host.table.ctx, r.host.cfg.ClaimTimeout)

@@ -42,8 +42,8 @@ func TestHandoverKeepsACopy(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if a.Len() != 1 || a.Sequence() < 3 {
-			t.Errorf("the copy has %d members and ends at message %d, want 1 and all three inputs", a.Len(), a.Sequence())
+		if a.Roster().Len() != 1 || a.Sequence() < 3 {
+			t.Errorf("the copy has %d members and ends at message %d, want 1 and all three inputs", a.Roster().Len(), a.Sequence())
 		}
 	})
 }
@@ -82,7 +82,7 @@ func TestClosedRoomHasACopyUnlessItWasShortLived(t *testing.T) {
 			}
 			activate(t, h.Host, "tally/one", wire.ModeJoin, 0)
 			synctest.Wait()
-			if state, err := h.table.find("tally/one").actor.State(); !strings.Contains(fmt.Sprint(state), "[a b]") {
+			if state, err := h.table.find("tally/one").actor.Game().Plain(); !strings.Contains(fmt.Sprint(state), "[a b]") {
 				t.Errorf("the room is back with %v, %v; want both inputs", state, err)
 			}
 		})

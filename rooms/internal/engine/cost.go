@@ -51,7 +51,7 @@ func (r *room) account(began time.Time) {
 	c.ticks, c.skipped = uint32(r.stats.Ticks), uint32(r.stats.Skipped)
 	r.status.mu.Lock()
 	if c.window.Add(start, end, &step) { // once per bucket, which saves a cache miss
-		c.buffers = int32(r.actor.ResumeLogBytes())
+		c.buffers = int32(r.actor.Roster().Out.LogBytes())
 	}
 	r.status.mu.Unlock()
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
 	"github.com/limpet-games/limpet/rooms/internal/engine/watchdog"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -35,7 +35,7 @@ func TestExportHasTheRuntime(t *testing.T) {
 		for _, o := range []api.ExportOrder{{}, {From: api.FromStore}} {
 			o.Room = string(one)
 			e, err := s.admin().Export(s.Context(), o)
-			var got actor.Runtime
+			var got checkpoint.Runtime
 			if err == nil {
 				err = json.Unmarshal(e.Runtime, &got)
 			}

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/seating"
 )
 
 // Listed is the part of a room that listings show.
@@ -14,7 +14,7 @@ type Listed struct {
 	Open               bool
 }
 
-func listedOf(l actor.Listing, connected int) Listed {
+func listedOf(l seating.Listing, connected int) Listed {
 	return Listed{Labels: l.Labels, Members: l.Members, Connected: connected, Open: l.Open}
 }
 
@@ -58,7 +58,7 @@ func (d *durableListing) update(now Listed, depends, stored uint64) {
 
 // hide is like update, but returns the listing without the labels and seats that are not yet durable. d is nil in a room
 // without a journal.
-func (d *durableListing) hide(l actor.Listing, connected int, depends, stored uint64) actor.Listing {
+func (d *durableListing) hide(l seating.Listing, connected int, depends, stored uint64) seating.Listing {
 	if d != nil {
 		d.update(listedOf(l, connected), depends, stored)
 		l.Labels, l.Open = d.Labels, d.Open && l.Open

@@ -290,7 +290,7 @@ func (r *room) continueUnder(g grant) {
 	r.out.Reset()
 	now := time.Now()
 	r.sendGone(wire.CodeNone, "room continues at a new epoch")
-	body, cut, err := r.actor.Encode()
+	body, cut, err := r.actor.Encoder().Encode()
 	var migrationState, replaced []byte
 	if err == nil {
 		replaced = edit.encode(r, body, cut.StateVersion())
@@ -304,7 +304,7 @@ func (r *room) continueUnder(g grant) {
 	}
 	from := startState{
 		body: body, seq: r.save.Seq(), version: cut.StateVersion(), migrationState: migrationState, maxTransit: move.SendTimeout, successor: true,
-		journal: snapshot.Journal{Base: max(r.actor.Recorded(), g.Journal.Last())}, // skip a superseded instance's entries
+		journal: snapshot.Journal{Base: max(r.actor.Commit().LastEntry(), g.Journal.Last())}, // skip a superseded instance's entries
 	}
 	var n *room
 	if err == nil && replaced != nil {

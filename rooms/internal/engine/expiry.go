@@ -36,7 +36,7 @@ func (r *room) expire(now time.Time) bool {
 	switch {
 	case e != nil && r.actor.Abandoned(e.seen):
 		e.ended()
-	case r.idle.Usage() != idle.Used || !r.actor.EndsUnloaded():
+	case r.idle.Usage() != idle.Used || !r.actor.Game().EndsUnloaded():
 		return false
 	}
 	r.actor.Expire(now)

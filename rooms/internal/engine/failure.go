@@ -7,7 +7,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/cluster/history"
 	"github.com/limpet-games/limpet/internal/base/reason"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/panics"
 	"github.com/limpet-games/limpet/rooms/internal/engine/quarantine"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -31,12 +31,12 @@ type failureOutcome struct {
 // instance's state is discarded. A room without durability ends.
 func (r *room) recordFailure(f *failedError) failureOutcome {
 	now, h := time.Now(), r.host
-	p, poisoned := r.actor.Poisoned()
+	p, poisoned := r.actor.Calls().Poisoned()
 	wait := h.Supervisor.quarantine.Fail(r.id, quarantine.Failure{
-		Room: r.actor, At: h.clock.At(now), Hung: isHang(f.err), Restarts: r.durable(),
+		Room: r.actor.Calls(), At: h.clock.At(now), Hung: isHang(f.err), Restarts: r.durable(),
 	})
 	ev := r.log().Error().Err(f).Dur("quarantine_ms", wait)
-	if p := (*actor.Panic)(nil); errors.As(f.err, &p) {
+	if p := (*panics.Error)(nil); errors.As(f.err, &p) {
 		ev.Str("at", p.At()).Bytes("stack", p.Stack)
 	}
 	switch {
@@ -46,7 +46,7 @@ func (r *room) recordFailure(f *failedError) failureOutcome {
 	default:
 		ev.Uint64("member", uint64(p.Member)).Uint64("input", uint64(p.N))
 	}
-	sender := r.actor.Sender()
+	sender := r.actor.Calls().Sender()
 	if sender != "" {
 		ev.Str("sender", sender)
 	}
@@ -82,7 +82,7 @@ func (r *room) recordFailure(f *failedError) failureOutcome {
 func (r *room) endFailed(f *failedError) {
 	countFailure(r.host.Calls, r.id, "failed", f.err)
 	r.host.Supervisor.failures.panics.Add(1)
-	r.host.Supervisor.quarantine.KeepRewind(r.id, r.actor.Rewind())
+	r.host.Supervisor.quarantine.KeepRewind(r.id, r.actor.Outage().Rewind())
 	a := r.recordFailure(f)
 	var next *pendingActivation
 	if a.again {

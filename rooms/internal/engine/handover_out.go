@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/record"
 	"github.com/limpet-games/limpet/rooms/internal/engine/claim"
 	"github.com/limpet-games/limpet/rooms/internal/engine/migration"
 	"github.com/limpet-games/limpet/snapshot"
@@ -285,7 +285,7 @@ func (r *room) handOver(now time.Time, p *handoverRun) error {
 	case err == nil:
 		return errHandedOver
 	}
-	r.actor.Touch()
+	r.actor.Commit().Changed()
 	p.noteReason(err)
 	r.log().Debug().Err(err).Msg("room not written to shared memory")
 	if !r.durable() {
@@ -333,7 +333,7 @@ func (r *room) handInto(now time.Time, p *handoverRun) error {
 	if err != nil {
 		return err
 	}
-	_, err = r.actor.EncodeFor(func(body []byte, cut actor.CheckpointMark) error {
+	_, err = r.actor.Encoder().EncodeFor(func(body []byte, cut record.Mark) error {
 		at.Saves, at.Journal, at.StateVersion = r.save.Seq(), cut.Journal(), cut.StateVersion()
 		p.written.Add(int64(len(body) + len(migrationState)))
 		return p.file.Add(at, body, migrationState)

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/game"
 	"github.com/limpet-games/limpet/rooms/internal/engine/exchange"
 	"github.com/limpet-games/limpet/rooms/internal/kind/compat"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
@@ -73,8 +73,8 @@ type Start struct {
 	// Moved is set instead if the room comes from another process's memory, and either loses data or the hooks need its state.
 	Moved *MovedState
 
-	Lost     actor.Losses // the data that this build has no place for
-	Diverged string       // where this build replays the journal differently, or ""
+	Lost     game.Losses // the data that this build has no place for
+	Diverged string      // where this build replays the journal differently, or ""
 	// Replaced is set if the stored room ends instead of going on, because its kind has no durability in this build.
 	Replaced bool
 }
@@ -104,7 +104,7 @@ func (e heldBackError) Unwrap() error { return e.error }
 
 // beforeStart calls that hook for a prepared room.
 func (h *Host) beforeStart(g grant, p prepared, from startState) error {
-	s := Start{ClaimResult: g.ClaimResult, Moved: p.moved, Lost: p.lost, Diverged: p.actor.Diverged()}
+	s := Start{ClaimResult: g.ClaimResult, Moved: p.moved, Lost: p.lost, Diverged: p.actor.Recovery().Diverged()}
 	if from.successor || s.Moved != nil {
 		s.ClaimResult = snapshot.ClaimResult{Claim: g.Claim}
 	}

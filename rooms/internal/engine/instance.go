@@ -8,6 +8,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/call"
 	"github.com/limpet-games/limpet/rooms/internal/engine/cost"
 	"github.com/limpet-games/limpet/rooms/internal/engine/exchange"
 	"github.com/limpet-games/limpet/snapshot"
@@ -71,9 +72,9 @@ type Status struct {
 	Listed
 	Max        int // members
 	Spectators int
-	Lasting    bool           // the room runs without members
-	Numbers    []actor.Number // that the room's code reports
-	Tasks      int            // that await a result
+	Lasting    bool          // the room runs without members
+	Numbers    []call.Number // that the room's code reports
+	Tasks      int           // that await a result
 	Messages   exchange.Status
 
 	Age                    time.Duration // of the instance
@@ -118,4 +119,4 @@ func (l Loop) Actor() *actor.Room { return l.r.actor }
 func (l Loop) Sent() uint64 { return l.r.out.Sent }
 
 // SkipEmptyAfter has an empty room unloaded as if its kind's EmptyAfter had passed.
-func (l Loop) SkipEmptyAfter(now time.Time) { l.r.idle.Skip(l.r.actor, now) }
+func (l Loop) SkipEmptyAfter(now time.Time) { l.r.idle.Skip(l.r.view(), now) }

@@ -10,6 +10,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/command"
 	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/test/support/methods"
@@ -40,9 +41,9 @@ func TestLongJournalOfACrashedHostBecomesACheckpointUnasked(t *testing.T) {
 			c := must(store.Claim(t.Context(), []snapshot.ClaimRequest{{Room: id, Mode: wire.ModeCreate, Holder: "dead#1/1", Nonce: 1}}))[0].Claim
 			a := must(actor.New(actor.Config{Kind: &k, Room: id, Incarnation: c.Incarnation, Epoch: c.Epoch, Build: build}, time.Now()))
 			for range 100 {
-				a.Command(time.Now(), actor.Command{})
+				a.Command(time.Now(), command.Command{})
 			}
-			w := must(a.TakeWrite(true))
+			w := must(a.Encoder().TakeWrite(true))
 			if err := must(store.Append(t.Context(), []snapshot.AppendRequest{{Claim: c, First: w.First, Entries: w.Entries}}))[0]; err != nil {
 				t.Fatal(err)
 			}
@@ -54,7 +55,7 @@ func TestLongJournalOfACrashedHostBecomesACheckpointUnasked(t *testing.T) {
 				t.Fatalf("build %q: the journal still has %d entries", build, len(l.Journal.Entries))
 			}
 			stored := must(copies.LoadStored(map[string]rooms.Kind{k.Name: must(k.Checked())}, id, l, nil, nil))
-			if n := stored.Handler().(*thinker).state.Thoughts; n != 100 {
+			if n := stored.Game().Handler.(*thinker).state.Thoughts; n != 100 {
 				t.Errorf("build %q: the checkpoint has %d commands", build, n)
 			}
 		})

@@ -8,7 +8,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/game"
 	"github.com/limpet-games/limpet/rooms/internal/engine/stateversion"
 	"github.com/limpet-games/limpet/rooms/internal/kind/lint"
 )
@@ -38,15 +38,15 @@ func checkKinds(all []rooms.Kind, log *zerolog.Logger) (map[string]*rooms.Kind, 
 // KindWarnings returns what a host logs about a kind when it starts, and what "limpet vet" prints. k is given with its
 // defaults filled in, and all holds the program's kinds.
 func KindWarnings(given, k rooms.Kind, all []rooms.Kind) (texts []string) {
-	for _, field := range actor.Exposed(k) {
+	for _, field := range game.Exposed(k) {
 		texts = append(texts, "a shared field looks private: "+field)
 	}
-	if plan, _ := actor.SharedPlan(k); plan != nil { // Check has reported any error
+	if plan, _ := game.SharedPlan(k); plan != nil { // Check has reported any error
 		for _, warning := range plan.Warnings() {
 			texts = append(texts, "a shared field may not arrive as expected: "+warning)
 		}
 	}
-	for _, method := range actor.Uncalled(k) {
+	for _, method := range game.Uncalled(k) {
 		texts = append(texts, "a handler method is never called, because it is not "+method)
 	}
 	for _, text := range lint.Find(given, all) {

@@ -318,14 +318,14 @@ var _ actor.Port = (*port)(nil)
 // Send buffers a message until the end of the batch.
 func (p *port) Send(kind peer.Kind, head, tail []byte) {
 	if !p.down {
-		p.room.out.Add(p, kind, head, tail, p.room.actor.Depends())
+		p.room.out.Add(p, kind, head, tail, p.room.actor.Commit().Depends())
 	}
 }
 
 // SendAhead is like Send, for shared state, which precedes the batch's other messages.
 func (p *port) SendAhead(kind peer.Kind, head, tail []byte) {
 	if !p.down {
-		p.room.out.AddAhead(p, kind, head, tail, p.room.actor.Depends())
+		p.room.out.AddAhead(p, kind, head, tail, p.room.actor.Commit().Depends())
 	}
 }
 

@@ -99,7 +99,7 @@ func (p *port) Congested() bool {
 func (p *port) Reserve(bytes int) {
 	if l, ok := p.link.(*line); ok && bytes > 0 {
 		p.reserves = true
-		l.reserve(p, bytes, p.room.actor.Depends())
+		l.reserve(p, bytes, p.room.actor.Commit().Depends())
 	}
 }
 

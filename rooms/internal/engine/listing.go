@@ -7,7 +7,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/base/sys/topk"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/seating"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -64,7 +64,7 @@ func (m matchmaking) openRooms(kind string, places int) iter.Seq[directory.OpenR
 }
 
 // openRoom describes the room for matchmaking.
-func (r *room) openRoom(now time.Time, l actor.Listing, reserved int, rev uint64) directory.OpenRoom {
+func (r *room) openRoom(now time.Time, l seating.Listing, reserved int, rev uint64) directory.OpenRoom {
 	var desertedMS int64
 	if l.DesertedAt != 0 {
 		desertedMS = max(1, now.Sub(time.Unix(0, l.DesertedAt)).Milliseconds())

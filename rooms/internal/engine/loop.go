@@ -155,7 +155,7 @@ func (r *room) advance(ctx context.Context, now time.Time) error {
 // code, and so may fail.
 func (r *room) persist(now time.Time) error {
 	if r.idle.Usage() == idle.Used {
-		r.actor.Used()
+		r.actor.Lifetime().Used()
 	}
 	r.remind(now)
 	r.save.WriteJournal()
@@ -190,10 +190,10 @@ func (r *room) report(began time.Time) error {
 
 // tick runs the ticks and timers that are due.
 func (r *room) tick(now time.Time) {
-	ran, code := r.actor.TicksRun(), r.calls.Spent()
+	ran, code := r.actor.Ticks().Ran(), r.calls.Spent()
 	r.actor.Tick(now)
 	if r.actor.Failure() == nil {
-		r.actor.TicksTook(r.actor.TicksRun()-ran, r.calls.Spent()-code)
+		r.actor.Ticks().Took(r.actor.Ticks().Ran()-ran, r.calls.Spent()-code)
 	}
 }
 
@@ -262,7 +262,7 @@ func (r *room) handle(now time.Time, ev *event, payload []byte) error {
 		if r.offerSeat(now, ev.port, ev.attach) {
 			return nil
 		}
-		if e := r.reserved.Check(now, r.actor, ev.attach, r.idle.Usage() == idle.Unused && r.createdBy == ""); e != nil {
+		if e := r.reserved.Check(now, r.view(), ev.attach, r.idle.Usage() == idle.Unused && r.createdBy == ""); e != nil {
 			refuse(ev.port.link, *ev.attach, e, r.host.metrics)
 			return nil
 		}
@@ -301,7 +301,7 @@ func (r *room) handle(now time.Time, ev *event, payload []byte) error {
 			r.actor.PortDown(now, ev.port)
 		}
 	case evRollCall:
-		r.actor.RollCalled(*ev.reports)
+		r.actor.Outage().RollCalled(*ev.reports)
 	case evPortAway:
 		ev.port.down = true
 		delete(r.ports, ev.port)
@@ -347,9 +347,9 @@ func (r *room) attachWith(p *port, a *peer.Attach, attach func()) {
 	before := r.out.Bytes()
 	attach()
 	if r.actor.Failure() == nil {
-		r.idle.Attached(r.actor, a)
+		r.idle.Attached(r.view(), a)
 	}
-	r.reserved.ReleaseRefused(r.actor, a.Member)
+	r.reserved.ReleaseRefused(r.view(), a.Member)
 	if sent := r.out.Bytes() - before; sent >= minReserved {
 		p.Reserve(sent)
 	}
@@ -370,14 +370,14 @@ func (r *room) checkpointOrEnd(now time.Time) error {
 		return r.closeRoom(now, code, text)
 	}
 	if ended && !r.Closes() {
-		r.messages.Settle(now, r.actor)
+		r.messages.Settle(now, r.view())
 	}
 	if !ended && r.deletesNow() && r.box.CloseIfEmpty() {
 		return errUnused
 	}
 	r.save.Checkpoint(now)
 	r.reserved.Expire(now)
-	if r.idle.FirstJoin(r.actor.Len()) {
+	if r.idle.FirstJoin(r.actor.Roster().Len()) {
 		r.host.reminders.background.remove(r)
 	}
 	r.noteEmpty(now, ended)
@@ -401,7 +401,7 @@ func (r *room) arm(now time.Time) {
 	due, saveBlocked := r.save.Next(now)
 	if !r.save.Paused() {
 		due = timer.Earliest(due, r.actor.Next(), r.reserved.Next(), r.emptyAt(), r.in.resends.Next(),
-			r.members.Next(r.actor.MemberChanges()), r.reminded.Next(r.actor, r.began, now))
+			r.members.Next(r.actor.Roster().Changes()), r.reminded.Next(r.view(), r.began, now))
 		if at := r.stats.Next(); !at.IsZero() && !r.save.AwaitsFailover() { // otherwise with the checkpoint
 			due = timer.Earliest(due, at)
 		}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/command"
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
 	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
@@ -67,7 +67,7 @@ func TestSettingsAreStoredFirst(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if answer, err := h.Commands.Send(t.Context(), "asked/a", actor.Command{ID: wire.Instance{2}, Data: []byte("go")}); err != nil ||
+				if answer, err := h.Commands.Send(t.Context(), "asked/a", command.Command{ID: wire.Instance{2}, Data: []byte("go")}); err != nil ||
 					string(answer) != "reef" {
 					t.Errorf("the room answers %q, %v", answer, err)
 				}
@@ -80,7 +80,7 @@ func TestSettingsAreStoredFirst(t *testing.T) {
 				if _, err := next.Create(t.Context(), "asked/a", loc.Epoch, made); err != nil {
 					t.Fatal(err)
 				}
-				if answer, err := next.Commands.Send(t.Context(), "asked/a", actor.Command{ID: wire.Instance{3}}); err != nil ||
+				if answer, err := next.Commands.Send(t.Context(), "asked/a", command.Command{ID: wire.Instance{3}}); err != nil ||
 					string(answer) != "reef" {
 					t.Errorf("after a crash the room answers %q, %v", answer, err)
 				}
@@ -105,7 +105,7 @@ func TestCommandThatFails(t *testing.T) {
 		h := start(t, newMemStore(), "a#1", askedKind(rooms.Journal()))
 		activate(t, h.Host, "asked/a", wire.ModeJoinOrCreate, 0)
 		for range 2 {
-			_, err := h.Commands.Send(t.Context(), "asked/a", actor.Command{ID: wire.Instance{1}, Data: []byte("panic")})
+			_, err := h.Commands.Send(t.Context(), "asked/a", command.Command{ID: wire.Instance{1}, Data: []byte("panic")})
 			if err == nil || wire.CodeOf(err).Code != wire.CodeInputFailed {
 				t.Errorf("answered %v", err)
 			}
@@ -114,7 +114,7 @@ func TestCommandThatFails(t *testing.T) {
 				return err == nil
 			})
 		}
-		if _, err := h.Commands.Send(t.Context(), "asked/a", actor.Command{ID: wire.Instance{2}, Data: []byte("close")}); err != nil {
+		if _, err := h.Commands.Send(t.Context(), "asked/a", command.Command{ID: wire.Instance{2}, Data: []byte("close")}); err != nil {
 			t.Errorf("a command that ends the room: %v", err)
 		}
 	})
@@ -127,7 +127,7 @@ func TestCommandsWhileTheStoreIsAway(t *testing.T) {
 		activate(t, h.Host, "asked/a", wire.ModeJoinOrCreate, 0)
 		h.store.fail(errDown)
 		for n := range 5 {
-			_, err := h.Commands.Send(t.Context(), "asked/a", actor.Command{ID: wire.Instance{byte(n + 1)}, Data: []byte("go")})
+			_, err := h.Commands.Send(t.Context(), "asked/a", command.Command{ID: wire.Instance{byte(n + 1)}, Data: []byte("go")})
 			if wire.CodeOf(err).Code != wire.CodeTimeout {
 				t.Errorf("answered %v", err)
 			}

@@ -144,7 +144,7 @@ func TestInputPathDoesNotAllocate(t *testing.T) {
 	if n := testing.AllocsPerRun(100, func() { p.batch(t, 64) }); n > 0 {
 		t.Errorf("%v allocations for 64 inputs", n)
 	}
-	if got := p.room.actor.Len(); got != 1 {
+	if got := p.room.actor.Roster().Len(); got != 1 {
 		t.Errorf("%d members, want 1", got)
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/member"
 	"github.com/limpet-games/limpet/rooms/internal/engine/lag"
 	"github.com/limpet-games/limpet/rooms/internal/engine/roster"
 )
@@ -16,12 +16,12 @@ func (r *room) noteLostPort(p *port) {
 	if r.host.Supervisor.lag.HasJustStalled(time.Now()) {
 		why = lag.HostStalled + ", and lost its link to " + gateway
 	}
-	r.members.LostGateway(r.actor.MembersAt(p), why)
+	r.members.LostGateway(r.actor.Roster().At(p), why)
 }
 
 // Members returns the members as the room last published them, in join order. In a large room they may be a second old, and
 // MembersAreCurrent tells that. The caller must not modify them.
-func (i Instance) Members() []actor.MemberStatus { return i.r.members.Members() }
+func (i Instance) Members() []member.Status { return i.r.members.Members() }
 
 // MembersAreCurrent reports whether a result of Instance.Members is that of the room's last step.
-func MembersAreCurrent(list []actor.MemberStatus) bool { return roster.IsCurrent(list) }
+func MembersAreCurrent(list []member.Status) bool { return roster.IsCurrent(list) }

@@ -77,7 +77,7 @@ func (h courierHost) Absent(ctx context.Context, id wire.RoomID) bool {
 func (r *room) handlePacket(now time.Time, p *mail.Packet) error {
 	if r.Closes() {
 		returnPacket(r.host.courier, p)
-	} else if withhold, again := exchange.Withhold(r.actor, p); again != nil {
+	} else if withhold, again := exchange.Withhold(r.view(), p); again != nil {
 		r.host.cfg.hooks.PeerGone(again) // if its queue is full, the room's next acknowledgment returns too
 	} else if !withhold {
 		for i := range p.Messages {
@@ -88,7 +88,7 @@ func (r *room) handlePacket(now time.Time, p *mail.Packet) error {
 		}
 		r.actor.Finish(now, actor.Received{Packet: p})
 	}
-	if err := r.actor.Failure(); err != nil && r.actor.InAction() {
+	if err := r.actor.Failure(); err != nil && r.actor.Calls().InAction() {
 		return &failedError{err: err, packet: p}
 	}
 	return nil
@@ -103,5 +103,5 @@ func returnPacket(by *courier.Courier, p *mail.Packet) {
 
 // lingers reports whether a closed room may stay for long, because it waits for other rooms or its spectators.
 func (r *room) lingers() bool {
-	return r.actor.Needs().Lingers || r.messages.Overdue(r.actor)
+	return r.actor.Needs().Lingers || r.messages.Overdue(r.view())
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/command"
 	"github.com/limpet-games/limpet/rooms/internal/engine/exchange"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -130,7 +130,7 @@ func (c *messageCluster) failOver() {
 func (c *messageCluster) tell(room wire.RoomID, text string) string {
 	c.t.Helper()
 	activate(c.t, c.host.Host, room, wire.ModeJoinOrCreate, 0)
-	reply, err := c.host.Commands.Send(c.t.Context(), room, actor.Command{Data: []byte(text)})
+	reply, err := c.host.Commands.Send(c.t.Context(), room, command.Command{Data: []byte(text)})
 	if err != nil {
 		c.t.Fatalf("%s for %s: %v", text, room, err)
 	}

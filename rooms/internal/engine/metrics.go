@@ -14,7 +14,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/internal/base/sys/metric"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/game"
 	"github.com/limpet-games/limpet/rooms/internal/engine/exchange"
 	"github.com/limpet-games/limpet/rooms/internal/engine/meter"
 	"github.com/limpet-games/limpet/rooms/internal/engine/migration"
@@ -64,7 +64,7 @@ type kindMetrics struct {
 	messages  exchange.Counters
 	cost      kindCost
 	handlers  *watchdog.Handlers
-	aliases   actor.AliasWatch
+	aliases   game.AliasWatch
 }
 
 // newMetrics creates the host's metrics and registers them, unless reg is nil.

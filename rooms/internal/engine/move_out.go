@@ -11,7 +11,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/internal/base/sys/fault"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/record"
 	"github.com/limpet-games/limpet/rooms/internal/engine/builds"
 	"github.com/limpet-games/limpet/rooms/internal/engine/claim"
 	"github.com/limpet-games/limpet/rooms/internal/engine/claimer"
@@ -130,7 +130,7 @@ func (r *room) checkMove(now time.Time, left time.Duration) error {
 type encodedRoom struct {
 	data []byte // the checkpoint's body, then the migration state
 	body int
-	cut  actor.CheckpointMark // what the body covers
+	cut  record.Mark          // what the body covers
 	save snapshot.SaveRequest // for the store; Seq is 0 for a kind without durability
 
 	sealing errgroup.Group // adds the data to save, while the room is sent
@@ -138,7 +138,7 @@ type encodedRoom struct {
 
 func (r *room) pack(now time.Time) (*encodedRoom, error) {
 	out := new(encodedRoom)
-	body, cut, err := r.actor.Encode()
+	body, cut, err := r.actor.Encoder().Encode()
 	if err != nil {
 		return nil, err
 	}
@@ -219,7 +219,7 @@ func (r *room) continueHere(now time.Time, d *departure, cause error) error {
 // completeMove ends this instance in favor of the target's. The hand-off stored the checkpoint, so everything that it
 // covers is durable.
 func (r *room) completeMove(d *departure, out *encodedRoom, next snapshot.Claim) error {
-	r.actor.Moved()
+	r.actor.Roster().Out.Feed.Moved()
 	fault.Point("move.handed-off")
 	if r.durable() {
 		r.actor.Saved(time.Now(), out.cut)

@@ -30,7 +30,7 @@ var nameSeed = maphash.MakeSeed()
 // watch indexes a room until remove. Call it before the room's loop runs.
 func (x *nameIndex) watch(r *room) {
 	a := r.actor
-	a.WatchNames(func(name string) { x.add(r, a, name) })
+	a.Roster().WatchNames(func(name string) { x.add(r, a, name) })
 }
 
 func (x *nameIndex) add(r *room, a *actor.Room, name string) {
@@ -39,9 +39,9 @@ func (x *nameIndex) add(r *room, a *actor.Room, name string) {
 	if r.hasEnded() { // an abandoned call may outlive remove
 		return
 	}
-	if len(x.names[r]) >= namesPerMember*a.Len()+spareNames {
+	if len(x.names[r]) >= namesPerMember*a.Roster().Len()+spareNames {
 		x.removeLocked(r)
-		for name := range a.Names {
+		for name := range a.Roster().Names {
 			x.addLocked(r, name)
 		}
 	}

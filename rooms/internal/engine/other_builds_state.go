@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/game"
 	"github.com/limpet-games/limpet/rooms/internal/engine/claimer"
 	"github.com/limpet-games/limpet/rooms/internal/kind/gamedata"
 	"github.com/limpet-games/limpet/snapshot"
@@ -35,7 +35,7 @@ func (h *Host) passToReader(c snapshot.Claim, writer string) error {
 }
 
 // lossesOf returns what this build has no place for in a stored room, without starting it.
-func (h *Host) lossesOf(k rooms.Kind, g grant) (actor.Losses, error) {
+func (h *Host) lossesOf(k rooms.Kind, g grant) (game.Losses, error) {
 	from, err := h.storedState(k, g)
 	if err != nil {
 		return nil, err
@@ -66,7 +66,7 @@ func (h *Host) spareStored(k rooms.Kind, g claimer.Grant) error {
 	}
 	lost, err := h.lossesOf(k, grant{Grant: g})
 	if err != nil && !gamedata.Covers(k.Obsolete, "State") {
-		lost = actor.Losses{"State"}
+		lost = game.Losses{"State"}
 	}
 	if len(lost) == 0 {
 		return nil

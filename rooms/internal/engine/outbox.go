@@ -62,7 +62,7 @@ func (r *room) flushSome(n int) {
 		body := r.out.Body(it)
 		if !it.Port.down {
 			r.send(it.Port, it.Kind, body, it.Port.link == own)
-			r.out.Delivered += uint64(r.actor.ClientBytes(it.Port, it.Kind, body))
+			r.out.Delivered += uint64(r.actor.Roster().Out.ClientBytes(it.Port, it.Kind, body))
 		}
 		if it.Kind == peer.KindOutput {
 			outputs++

@@ -31,7 +31,7 @@ func TestRoomWritesAnswersItselfAndLeavesTheRestToTheLink(t *testing.T) {
 		t.Errorf("answers to inputs: %v", got)
 	}
 	l.calls = nil
-	p.room.actor.All().Ephemeral([]byte("as at a tick"))
+	p.room.actor.API().All().Ephemeral([]byte("as at a tick"))
 	p.step(t)
 	if got := slices.Compact(l.calls); !slices.Equal(got, []string{"send"}) {
 		t.Errorf("what the room says by itself: %v", got)

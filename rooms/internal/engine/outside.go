@@ -17,26 +17,26 @@ import (
 
 // dispatch starts the work that the room has asked for.
 func (r *room) dispatch(now time.Time) {
-	redirects := r.actor.HasRedirects()
+	redirects := r.actor.Roster().HasRedirects()
 	r.actor.Dispatch(now, (*outside)(r))
-	if q, ask := r.actor.TakeRollCall(); ask {
+	if q, ask := r.actor.Outage().TakeRollCall(); ask {
 		r.host.gateways.rollCalls.Ask(q, func(members []rollcall.Member) {
 			r.post(event{kind: evRollCall, eventData: &eventData{reports: &members}})
 		})
 	}
-	if r.actor.UsesMessages() {
+	if r.actor.Mail() != nil {
 		if r.messages == nil {
 			r.messages = new(exchange.State)
 		}
-		r.idle.Exchanged(r.actor)
-		r.reserved.ReleaseTransferred(r.actor)
+		r.idle.Exchanged(r.view())
+		r.reserved.ReleaseTransferred(r.view())
 	}
 	if r.messages != nil || redirects { // the last lane or redirect may have been released
 		r.remind(now)
 	}
 }
 
-// outside implements actor.Outside. Its work runs on other goroutines, and the results arrive through the mailbox.
+// outside implements part.Outside. Its work runs on other goroutines, and the results arrive through the mailbox.
 type outside room
 
 func (o *outside) RunTask(a task.Attempt) {

@@ -12,7 +12,7 @@ import (
 // pace is called in each step, before its output is sent. began is the time at which the step started.
 func (r *room) pace(began time.Time) {
 	phases := &r.host.table.phases
-	if !r.actor.Paced() {
+	if !r.actor.Lifetime().Paced() {
 		if r.pacing != nil {
 			if r.pacing.InputsWait() {
 				r.box.LetInputsWait(false)
@@ -24,8 +24,8 @@ func (r *room) pace(began time.Time) {
 		return
 	}
 	s := pacing.Step{
-		Began: began, Answered: r.in.answered, Ticks: r.actor.TicksRun(), Inputs: r.stats.Inputs,
-		Clients: r.actor.Len() + r.actor.Spectators(), Journaled: r.save.HasJournal(),
+		Began: began, Answered: r.in.answered, Ticks: r.actor.Ticks().Ran(), Inputs: r.stats.Inputs,
+		Clients: r.actor.Roster().Len() + r.actor.Roster().Out.Feed.Len(), Journaled: r.save.HasJournal(),
 	}
 	s.MailboxInputs, s.MailboxBytes = r.box.Limits()
 	r.in.answered = false
@@ -38,7 +38,7 @@ func (r *room) pace(began time.Time) {
 	}
 	d := r.pacing.Next(phases, &s)
 	if d.Shift != 0 {
-		r.actor.ShiftTicks(d.Shift)
+		r.actor.Ticks().Shift(d.Shift)
 	}
 	if d.SetsWait {
 		r.box.LetInputsWait(r.pacing.InputsWait())
@@ -50,7 +50,7 @@ func (r *room) pace(began time.Time) {
 
 // NextSharedTick implements save.Owner.
 func (r *room) NextSharedTick() time.Time {
-	if !r.pacing.SharesPhase() || !r.pacing.HasTicked(r.actor.TicksRun()) {
+	if !r.pacing.SharesPhase() || !r.pacing.HasTicked(r.actor.Ticks().Ran()) {
 		return time.Time{}
 	}
 	due, _ := r.actor.NextTick()
@@ -60,7 +60,7 @@ func (r *room) NextSharedTick() time.Time {
 // leavesInputs reports whether a step leaves the mailbox to the next tick. Each response of the store wakes a journaled
 // room. If it handled the inputs that have arrived meanwhile, it would write again, and so on without end.
 func (r *room) leavesInputs(now time.Time) bool {
-	if r.pacing == nil || !r.save.HasJournal() || !r.actor.Paced() || !r.in.resends.Next().IsZero() {
+	if r.pacing == nil || !r.save.HasJournal() || !r.actor.Lifetime().Paced() || !r.in.resends.Next().IsZero() {
 		return false
 	}
 	due, _ := r.actor.NextTick()

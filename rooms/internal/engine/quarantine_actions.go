@@ -6,18 +6,19 @@ import (
 	"github.com/limpet-games/limpet/internal/base/cluster/history"
 	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/call"
+	"github.com/limpet-games/limpet/rooms/internal/actor/panics"
 	"github.com/limpet-games/limpet/wire"
 )
 
 // This file handles failures in actions, which a room limits by itself; see package cooldown.
 
 // survivalReporter returns a room's actor.Config.Survived. Operators learn of such a panic like of any other.
-func (h *Host) survivalReporter(k *rooms.Kind, id wire.RoomID) actor.Survivor {
+func (h *Host) survivalReporter(k *rooms.Kind, id wire.RoomID) call.Survivor {
 	if k.Durability != rooms.None() {
 		return nil
 	}
-	return func(p *actor.Panic, sender string) {
+	return func(p *panics.Error, sender string) {
 		countFailure(h.Calls, id, "failed", p)
 		h.Supervisor.failures.panics.Add(1)
 		h.metrics.kinds[k.Name].ended(&failedError{err: p})

@@ -11,7 +11,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/command"
 	"github.com/limpet-games/limpet/rooms/internal/engine/quarantine"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -49,7 +49,7 @@ func TestPanickingCommandsDoNotQuarantineTheirRoom(t *testing.T) {
 				t.Helper()
 				time.Sleep(time.Second)
 				sent++
-				_, err := h.Commands.Send(t.Context(), id, actor.Command{ID: wire.Instance{sent}, Data: []byte(data)})
+				_, err := h.Commands.Send(t.Context(), id, command.Command{ID: wire.Instance{sent}, Data: []byte(data)})
 				if (err == nil) != (code == wire.CodeNone) || (err != nil && wire.CodeOf(err).Code != code) {
 					t.Errorf("%s in %s: %v, want %v", data, id, err, code)
 				}

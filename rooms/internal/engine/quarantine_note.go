@@ -8,7 +8,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/isolate"
 	"github.com/limpet-games/limpet/internal/base/sys/fault"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/poison"
 	"github.com/limpet-games/limpet/rooms/internal/engine/quarantine"
 	"github.com/limpet-games/limpet/rooms/internal/save/batch"
 	"github.com/limpet-games/limpet/snapshot"
@@ -57,7 +57,7 @@ func NoteDeath(id wire.RoomID, l snapshot.LoadResult, in *isolate.Input, now tim
 	}
 	f.Record(id, now, in == nil)
 	if in != nil {
-		f.Blame(id, actor.Poison{Member: wire.MemberID(in.Member), Instance: wire.Instance(in.Instance),
+		f.Blame(id, poison.ID{Member: wire.MemberID(in.Member), Instance: wire.Instance(in.Instance),
 			N: wire.Input(in.N)})
 	}
 	req, _ := f.Note(snapshot.Claim{Room: id}, now) // there is the failure above

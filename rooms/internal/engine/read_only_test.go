@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/actor/admit"
+	"github.com/limpet-games/limpet/rooms/internal/actor/command"
 	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -33,7 +33,7 @@ func (b *bouncer) readers() map[string]func(context.Context) ([]byte, error) {
 			return b.host.LookUp(ctx, admit.Lookup{From: bouncerDoor, To: bouncerDoor, Data: data})
 		},
 		"command": func(ctx context.Context) ([]byte, error) {
-			o := &backendCommand{tell: actor.Command{ID: wire.Instance{1}, Data: data}}
+			o := &backendCommand{tell: command.Command{ID: wire.Instance{1}, Data: data}}
 			if err := b.host.table.find(bouncerDoor).give(ctx, &roomCommand{work: o, once: true}); err != nil {
 				return nil, err
 			}

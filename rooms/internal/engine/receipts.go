@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/command"
 	"github.com/limpet-games/limpet/rooms/internal/engine/receipts"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -13,7 +13,7 @@ import (
 
 // archiveReceipts moves receipts from the room to its archive. It never waits for the store.
 func (r *room) archiveReceipts(closed bool) {
-	in := receipts.Instance{Claim: &r.claim, Room: r.actor, Loop: r.box, Rejected: r.save.IsRejected(), Closed: closed}
+	in := receipts.Instance{Claim: &r.claim, Room: r.view(), Loop: r.box, Rejected: r.save.IsRejected(), Closed: closed}
 	if closed {
 		in.SkipsStore, in.StoreErr = !r.durable() && r.host.Health.Unavailable(), r.host.Health.Err()
 	}
@@ -22,7 +22,7 @@ func (r *room) archiveReceipts(closed bool) {
 
 // Recall looks up the response to a command in the stored archive, whether or not the room exists. It works on any
 // host.
-func (cs *Commands) Recall(ctx context.Context, id wire.RoomID, c actor.Command) (a actor.Answer, found bool, err error) {
+func (cs *Commands) Recall(ctx context.Context, id wire.RoomID, c command.Command) (a command.Answer, found bool, err error) {
 	free, err := cs.inFlight.Acquire()
 	if err != nil {
 		return a, false, err
@@ -40,7 +40,7 @@ func (cs *Commands) Recall(ctx context.Context, id wire.RoomID, c actor.Command)
 	if receipt == nil {
 		return a, false, nil
 	}
-	return receipt.Repeat(c.Data), true, nil
+	return command.Repeat(receipt, c.Data), true, nil
 }
 
 func errNoReceipts(why error) error {

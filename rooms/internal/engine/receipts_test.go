@@ -16,7 +16,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/command"
 	"github.com/limpet-games/limpet/rooms/internal/engine/receipts"
 	"github.com/limpet-games/limpet/test/support/memstore"
 	"github.com/limpet-games/limpet/test/support/methods"
@@ -122,8 +122,8 @@ func (h *bankHost) open() *bankHost {
 	return h
 }
 
-func keyedCommand(key int, data string) actor.Command {
-	c := actor.Command{Keyed: true, Data: []byte(data)}
+func keyedCommand(key int, data string) command.Command {
+	c := command.Command{Keyed: true, Data: []byte(data)}
 	binary.BigEndian.PutUint64(c.ID[:], uint64(key))
 	return c
 }
@@ -228,7 +228,7 @@ func TestFullArchiveRefusesNewKeys(t *testing.T) {
 		for key := 1; key < next; key++ {
 			h.wantAnswer(key, "large", answers[key])
 		}
-		if answer, err := h.Commands.Send(t.Context(), bankRoom, actor.Command{}); err != nil || string(answer) != fmt.Sprint(next) {
+		if answer, err := h.Commands.Send(t.Context(), bankRoom, command.Command{}); err != nil || string(answer) != fmt.Sprint(next) {
 			t.Errorf("a command without a key is answered %q, %v", answer, err)
 		}
 		time.Sleep(receipts.KeptFor + time.Minute)
@@ -372,10 +372,10 @@ func TestBusyMeansNotApplied(t *testing.T) {
 		h.fail("Save Append")
 		var first error
 		var waiting sync.WaitGroup
-		waiting.Go(func() { _, first = h.Commands.Send(t.Context(), bankRoom, actor.Command{Data: []byte("add")}) })
+		waiting.Go(func() { _, first = h.Commands.Send(t.Context(), bankRoom, command.Command{Data: []byte("add")}) })
 		time.Sleep(10 * time.Millisecond)
 		waiting.Go(func() {
-			_, _ = h.Commands.Send(t.Context(), bankRoom, actor.Command{ID: wire.Instance{1}, Data: []byte("hang")})
+			_, _ = h.Commands.Send(t.Context(), bankRoom, command.Command{ID: wire.Instance{1}, Data: []byte("hang")})
 		})
 		waiting.Wait()
 		if first == nil || wire.CodeOf(first).Code != wire.CodeTimeout {

@@ -12,22 +12,22 @@ import (
 
 // forReminder describes the instance to its keeper.
 func (r *room) forReminder() reminder.Instance {
-	return reminder.Instance{Writer: r.host.reminders.writer, Claim: &r.claim, Room: r.actor}
+	return reminder.Instance{Writer: r.host.reminders.writer, Claim: &r.claim, Room: r.view()}
 }
 
 // remind writes, postpones or deletes the reminder, depending on the room's work and alarms.
 func (r *room) remind(now time.Time) {
 	if r.durable() && !r.Closes() {
-		lingers := r.messages != nil && r.actor.Journaled() && r.actor.Len() > 0
+		lingers := r.messages != nil && r.actor.Commit().Journaling() && r.actor.Roster().Len() > 0
 		r.reminded.Update(r.forReminder(), r.began, now, lingers, r.box)
 	}
 }
 
 // AwaitsReminder implements save.Owner.
-func (r *room) AwaitsReminder() bool { return r.durable() && r.reminded.Awaited(r.actor) }
+func (r *room) AwaitsReminder() bool { return r.durable() && r.reminded.Awaited(r.view()) }
 
 // ReminderAskedAt implements save.Owner.
-func (r *room) ReminderAskedAt() time.Time { return r.reminded.AskedAt(r.actor, r.began) }
+func (r *room) ReminderAskedAt() time.Time { return r.reminded.AskedAt(r.view(), r.began) }
 
 // remindLater schedules the reminder of an unloading room, ahead of its last save.
 func (r *room) remindLater() {

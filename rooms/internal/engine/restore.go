@@ -18,6 +18,8 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
+	"github.com/limpet-games/limpet/rooms/internal/actor/game"
+	"github.com/limpet-games/limpet/rooms/internal/actor/panics"
 	"github.com/limpet-games/limpet/rooms/internal/engine/mailbox"
 	"github.com/limpet-games/limpet/rooms/internal/engine/meter"
 	"github.com/limpet-games/limpet/rooms/internal/engine/tasks"
@@ -107,7 +109,7 @@ func (h *Host) loadWithoutFailedCalls(k rooms.Kind, g grant) (*room, error) {
 		countFailure(h.Calls, g.Claim.Room, "failed", err)
 		h.Supervisor.failures.panics.Add(1)
 		ev := h.log.Error().Err(err).Str("room", string(g.Claim.Room))
-		if p, ok := errors.AsType[*actor.Panic](err); ok {
+		if p, ok := errors.AsType[*panics.Error](err); ok {
 			ev.Str("at", p.At()).Bytes("stack", p.Stack)
 		}
 		ev.Msg(reason.LogRoomFailed)
@@ -119,7 +121,7 @@ type prepared struct {
 	actor *actor.Room
 	calls *callWatch
 	bytes int // of its checkpoint
-	lost  actor.Losses
+	lost  game.Losses
 	moved *MovedState // see holdMoved
 }
 
@@ -169,7 +171,7 @@ func (h *Host) begin(k rooms.Kind, g grant, p prepared, from startState, now tim
 		}
 	}()
 	if err := a.Begin(g.Claim.Epoch, now); err != nil {
-		if call, ok := a.FailedAtStart(); ok {
+		if call, ok := a.Calls().FailedAtStart(); ok {
 			h.Supervisor.quarantine.Blame(g.Claim.Room, call)
 			err = callFailedError{err}
 		}
@@ -184,12 +186,12 @@ func (h *Host) begin(k rooms.Kind, g grant, p prepared, from startState, now tim
 		box:     mailbox.New[event, inputSender](&h.table.queue, k.Mailbox, h.cfg.MailboxBytes, k.MaxMembers),
 		done:    make(chan struct{}),
 		ports:   map[*port]struct{}{},
-		began:   now, actor: a, calls: p.calls, stats: meter.New(a.Measures()),
+		began:   now, actor: a, calls: p.calls, stats: meter.New(a.Calls().Measures()),
 	}
 	if a.WaitingTasks() > 0 || len(k.Tasks) > 0 {
 		r.tasks = new(tasks.Set)
 	}
-	hadReminder := r.tasks != nil || a.Needs().Unsettled || a.Lasting() || a.ReloadedWithMembers()
+	hadReminder := r.tasks != nil || a.Needs().Unsettled || a.Lifetime().Lasting() || a.Origin().FollowsCleanStop() && a.Roster().Len() > 0
 	if hadReminder && (!g.Created || from.body != nil) { // a previous instance may have left it
 		r.reminded.MayBeStale()
 	}
@@ -202,9 +204,9 @@ func (h *Host) begin(k rooms.Kind, g grant, p prepared, from startState, now tim
 		Claim: &r.claim, Room: a, Owner: r, Wake: r.box.Wake,
 		Seq: from.seq, Bytes: p.bytes, StoredBytes: cmp.Or(len(g.Data), len(from.body)), Journal: from.journal,
 	})
-	if why := a.Diverged(); why != "" {
+	if why := a.Recovery().Diverged(); why != "" {
 		r.metrics.diverged.Inc()
-		h.Supervisor.replays.report(r.id, a.JournalBuild(), why)
+		h.Supervisor.replays.report(r.id, a.Recovery().Writer(), why)
 	}
 	if k.Durability.Journaled() {
 		r.status.durable = new(durableListing)

@@ -151,16 +151,16 @@ func (r *room) answerCommands() {
 func (r *room) commandDone(o *roomCommand) (bool, error) {
 	switch o.awaits.until {
 	case untilClosed:
-		return r.actor.Announced() && !r.closesSoon(), nil
+		return r.actor.Ending().Announced() && !r.closesSoon(), nil
 	case untilAnswered:
-		return r.actor.IsDurable(o.awaits.kept) && !r.closesSoon(), nil
+		return r.actor.Commit().Durable(o.awaits.kept) && !r.closesSoon(), nil
 	case untilJournaled:
-		if !r.actor.Journaled() || o.awaits.entry <= r.save.Released() {
+		if !r.actor.Commit().Journaling() || o.awaits.entry <= r.save.Released() {
 			return true, nil
 		}
 		return r.save.Paused(), ErrWaitsForStore
 	}
-	return r.actor.IsDurable(o.awaits.kept), nil
+	return r.actor.Commit().Durable(o.awaits.kept), nil
 }
 
 // closesSoon reports whether the room has ended and waits only for the store. Commands are then answered when the

@@ -57,7 +57,7 @@ func (r *room) reserve(now time.Time, b *reserveRequest) {
 	var err error
 	switch {
 	case b.want.Repeatable && r.actor.Knows(b.want.Member):
-	case !r.actor.Matches():
+	case !r.actor.Seating().Matches():
 		err = wire.Refuse(wire.CodeRoomLocked, "room is closed to matchmaking")
 	case !f.Matches(l.Labels):
 		err = wire.Refuse(wire.CodeRoomLocked, "room's labels no longer match")
@@ -70,7 +70,7 @@ func (r *room) reserve(now time.Time, b *reserveRequest) {
 	}
 	r.rev++
 	r.status.mu.Lock()
-	l = r.status.durable.hide(l, r.actor.Connected(), r.actor.Depends(), r.save.Released())
+	l = r.status.durable.hide(l, r.actor.Roster().Connected(), r.actor.Commit().Depends(), r.save.Released())
 	r.status.mu.Unlock()
 	o := r.openRoom(now, l, r.reserved.Taken()+l.Expected, r.rev)
 	b.answer <- reserveAnswer{o, err}

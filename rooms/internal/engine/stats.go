@@ -8,7 +8,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/base/sys/timer"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/seating"
 	"github.com/limpet-games/limpet/rooms/internal/engine/exchange"
 	"github.com/limpet-games/limpet/rooms/internal/engine/meter"
 	"github.com/limpet-games/limpet/rooms/internal/engine/roster"
@@ -17,7 +17,7 @@ import (
 // status is what a room's loop publishes for other goroutines.
 type status struct {
 	mu        sync.Mutex
-	listing   actor.Listing
+	listing   seating.Listing
 	durable   *durableListing // nil unless the room is journaled
 	rev       uint64
 	connected int32
@@ -36,13 +36,13 @@ type status struct {
 
 // publish updates what other goroutines see of the room.
 func (r *room) publish() {
-	r.stats.Count(&r.metrics.meter, r.actor.TicksRun(), r.actor.TicksSkipped(), r.actor.SyncStats())
+	r.stats.Count(&r.metrics.meter, r.actor.Ticks().Ran(), r.actor.Ticks().Skipped(), r.actor.Sync().Stats())
 	r.host.cfg.hooks.AfterStep(Loop{Instance{r}})
-	if r.members.IsBehind(r.actor.MemberChanges()) {
+	if r.members.IsBehind(r.actor.Roster().Changes()) {
 		h := r.host
 		r.members.Publish(r.actor, roster.Recorder{History: h.cfg.History, Log: &h.log, Room: r.id, Epoch: r.claim.Epoch, Grace: r.kind.Grace})
 	}
-	listing, connected := r.actor.Listing(), int32(r.actor.Connected())
+	listing, connected := r.actor.Listing(), int32(r.actor.Roster().Connected())
 	s := &r.status
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -50,18 +50,18 @@ func (r *room) publish() {
 	if holds := int(connected) < listing.Members; holds != (int(s.connected) < s.listing.Members) {
 		r.host.table.holding.set(r, holds)
 	}
-	listing = s.durable.hide(listing, int(connected), r.actor.Depends(), r.save.Released())
+	listing = s.durable.hide(listing, int(connected), r.actor.Commit().Depends(), r.save.Released())
 	r.rev++
 	s.reserved, s.rev = int32(r.reserved.Taken()+listing.Expected), r.rev
 	s.listing, s.connected, s.saves, s.changed = listing, connected, r.save.Seq(), r.save.UnsavedSince()
-	s.watching, s.lasting = int32(r.actor.Spectators()), r.actor.Lasting()
+	s.watching, s.lasting = int32(r.actor.Roster().Out.Feed.Len()), r.actor.Lifetime().Lasting()
 	s.refused, s.bytes = r.save.IsRejected(), int32(r.save.Bytes())
 	s.tasks = int32(r.actor.WaitingTasks())
 	if r.messages != nil {
 		if s.messages == nil {
 			s.messages = new(exchange.Status)
 		}
-		*s.messages = r.messages.Status(r.actor, &r.metrics.messages)
+		*s.messages = r.messages.Status(r.view(), &r.metrics.messages)
 	}
 	r.stats.Read(&s.meter)
 }
@@ -85,7 +85,7 @@ func (s *status) clear(t *roomTable) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	t.members.Add(-int64(s.listing.Members))
-	s.listing = actor.Listing{}
+	s.listing = seating.Listing{}
 }
 
 // want returns the room's placement requirements.

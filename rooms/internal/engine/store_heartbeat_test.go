@@ -269,7 +269,7 @@ func TestRoomsKnowThatTheMachineSlept(t *testing.T) {
 				p.moves(1, 3)
 				p.waitAck(t, 3, 3)
 				h.stop()
-				if ahead := time.Until(room.Now()); ahead > slept || ahead < slept-5*time.Second {
+				if ahead := time.Until(room.API().Now()); ahead > slept || ahead < slept-5*time.Second {
 					t.Errorf("the room's time went on by %v, want %v", ahead, slept)
 				}
 			})

@@ -8,7 +8,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/base/cluster/link"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/seating"
 	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
 	"github.com/limpet-games/limpet/rooms/internal/engine/builds"
 	"github.com/limpet-games/limpet/rooms/internal/engine/hostcall"
@@ -56,7 +56,7 @@ func (t *transfers) sendTransfer(ctx context.Context, from wire.RoomID, o transf
 		return a, ErrNoDirectory
 	}
 	if _, perUser := t.cfg.kindInfo(o.Room.Kind()); perUser && !o.ForOwner && !o.Joined && o.Incarnation == 0 {
-		return a, actor.ErrStrangers
+		return a, seating.ErrStrangers
 	}
 	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
 	defer cancel()

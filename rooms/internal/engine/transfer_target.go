@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/limpet-games/limpet/directory"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/seating"
 	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -18,7 +18,7 @@ func (t *transfers) findTarget(ctx context.Context, q transfer.TargetRequest) (a
 		return at, ErrNoDirectory
 	}
 	if _, perUser := cfg.kindInfo(q.Room.Kind()); perUser && !q.ForOwner() {
-		return at, actor.ErrStrangers
+		return at, seating.ErrStrangers
 	}
 	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
 	defer cancel()

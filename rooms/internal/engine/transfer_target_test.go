@@ -15,7 +15,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/journal"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -272,7 +272,7 @@ func TestTransfersNeedTheExtendedFormat(t *testing.T) {
 	forFerryClusters(t, func(t *testing.T, c *ferryCluster) {
 		if c.kind.Durability.Journaled() {
 			c.unreachable.Store(true)
-			if c.tell("tally/a", "b"); !slices.ContainsFunc(c.load("tally/a").Journal.Entries, func(e []byte) bool { return actor.EntryKind(e[0]) == actor.EntryMessage }) {
+			if c.tell("tally/a", "b"); !slices.ContainsFunc(c.load("tally/a").Journal.Entries, func(e []byte) bool { return journal.Kind(e[0]) == journal.Message }) {
 				t.Error("older builds can replay the journal")
 			}
 			return

@@ -84,7 +84,7 @@ func copyOf(l engine.Loop, now func() time.Time) (api.StoredCopy, error) {
 	if err := l.Actor().Failure(); err != nil {
 		return api.StoredCopy{}, err
 	}
-	body, version, err := l.Actor().EncodeCopy()
+	body, version, err := l.Actor().Encoder().EncodeCopy()
 	if err != nil {
 		return api.StoredCopy{}, err
 	}
@@ -94,9 +94,9 @@ func copyOf(l engine.Loop, now func() time.Time) (api.StoredCopy, error) {
 // BeforeClose keeps the copy of a closed room, if it gets one.
 func (h hooks) BeforeClose(l engine.Loop, claim snapshot.Claim, why string) (keep func(context.Context)) {
 	a, kind := l.Actor(), l.Kind()
-	c := copies.Copy{Cause: api.CauseEnd, Change: a.ClosedBy()}
-	to, hasFailedMessage := a.FailedMessage()
-	mayBeErased := !a.ClosedItself() && (kind.PerUser || kind.Name == userroom.AccountKind)
+	c := copies.Copy{Cause: api.CauseEnd, Change: a.Ending().ClosedBy()}
+	to, hasFailedMessage := a.Ending().FailedMessage()
+	mayBeErased := !a.Ending().ClosedItself() && (kind.PerUser || kind.Name == userroom.AccountKind)
 	if hasFailedMessage = hasFailedMessage && !mayBeErased; hasFailedMessage {
 		h.Troubles.NoteEnded(l.ID(), to)
 	}
@@ -105,13 +105,13 @@ func (h hooks) BeforeClose(l engine.Loop, claim snapshot.Claim, why string) (kee
 		c.Why = stored.ClosedByOperator + why
 	case hasFailedMessage:
 		c.Why = "it has closed, and its message to " + to + " has failed"
-	case a.ClosedItself() && h.Copies.Lasts(kind, claim):
+	case a.Ending().ClosedItself() && h.Copies.Lasts(kind, claim):
 		build, _ := h.Engine.Build()
 		c.Why = fmt.Sprintf("build %s has closed it: %s", build, why)
 	default:
 		return func(context.Context) {}
 	}
-	body, version, err := a.EncodeCopy()
+	body, version, err := a.Encoder().EncodeCopy()
 	return func(ctx context.Context) {
 		if err == nil {
 			c.StoredCopy, err = copies.Encode(claim, version, h.Engine.Now(), body)

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/base/sys/timer"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/record"
 	"github.com/limpet-games/limpet/rooms/internal/save/batch"
 	"github.com/limpet-games/limpet/snapshot"
 )
@@ -24,11 +24,11 @@ const (
 func (s *Saver) encode(now time.Time, why reason, sub *submission) error {
 	switch {
 	case !s.mayBuildOnBase(now):
-	case s.room.HasDeltas():
+	case s.room.Encoder().HasDeltas():
 		if fits, err := s.encodeDelta(now, sub); fits || err != nil {
 			return err
 		}
-	case s.journalKeepsUp() && s.room.RecordsResults() && (why == periodic || why == repeat):
+	case s.journalKeepsUp() && s.room.Encoder().RecordsResults() && (why == periodic || why == repeat):
 		return s.encodeResult(now, why)
 	}
 	return s.encodeWhole(now, sub)
@@ -36,9 +36,9 @@ func (s *Saver) encode(now time.Time, why reason, sub *submission) error {
 
 // encodeWhole puts a checkpoint into sub.
 func (s *Saver) encodeWhole(now time.Time, sub *submission) error {
-	_, err := s.room.EncodeFor(func(body []byte, cut actor.CheckpointMark) (err error) {
+	_, err := s.room.Encoder().EncodeFor(func(body []byte, cut record.Mark) (err error) {
 		if !s.HasJournal() && s.base.TryDeltas(len(body)) {
-			if cut, err = s.room.StartDeltas(body, cut); err != nil {
+			if cut, err = s.room.Encoder().StartDeltas(body, cut); err != nil {
 				return err
 			}
 		}
@@ -54,7 +54,7 @@ func (s *Saver) encodeWhole(now time.Time, sub *submission) error {
 }
 
 // takeWhole makes an encoded room the latest save, which replaces the journal.
-func (s *Saver) takeWhole(now time.Time, c snapshot.Claim, body []byte, cut actor.CheckpointMark) unsealed {
+func (s *Saver) takeWhole(now time.Time, c snapshot.Claim, body []byte, cut record.Mark) unsealed {
 	s.noteEncoded(now, asCheckpoint, len(body), cut)
 	s.journal.entries, s.journal.bytes = 0, 0
 	return s.newCheckpoint(now, c, body, cut)
@@ -62,7 +62,7 @@ func (s *Saver) takeWhole(now time.Time, c snapshot.Claim, body []byte, cut acto
 
 // encodeDelta puts a delta into sub, unless it is too large.
 func (s *Saver) encodeDelta(now time.Time, sub *submission) (fits bool, err error) {
-	d, err := s.room.EncodeDelta(s.savedAt(now), s.base.MaxDelta(s.journal.bytes, s.limit()))
+	d, err := s.room.Encoder().EncodeDelta(s.savedAt(now), s.base.MaxDelta(s.journal.bytes, s.limit()))
 	if err != nil {
 		return false, err
 	}
@@ -85,7 +85,7 @@ func (s *Saver) encodeDelta(now time.Time, sub *submission) (fits bool, err erro
 // encodeResult brings a room's journal up to date, which usually adds nothing. A repeat always adds an entry, which a store
 // that has lost earlier ones rejects.
 func (s *Saver) encodeResult(now time.Time, why reason) error {
-	cut, err := s.room.EncodeResult(why == repeat)
+	cut, err := s.room.Encoder().EncodeResult(why == repeat)
 	if err != nil {
 		return err
 	}
@@ -95,7 +95,7 @@ func (s *Saver) encodeResult(now time.Time, why reason) error {
 }
 
 // noteEncoded records that the next result from the store is for this encoding of a room of the given size.
-func (s *Saver) noteEncoded(now time.Time, f form, size int, cut actor.CheckpointMark) {
+func (s *Saver) noteEncoded(now time.Time, f form, size int, cut record.Mark) {
 	s.cut, s.form = cut, f
 	s.schedule.Encoded(now, size, s.nextInterval())
 }
@@ -129,7 +129,7 @@ func (s *Saver) baseExpires() time.Time {
 func (s *Saver) expireBase(now time.Time) {
 	if at := s.baseExpires(); !at.IsZero() && !now.Before(at) {
 		s.dropBase()
-		s.room.Touch()
+		s.room.Commit().Changed()
 	}
 }
 

@@ -17,7 +17,7 @@ func (s *Saver) facts(now time.Time) (f facts, wanted bool) {
 	if !s.durable() || !s.schedule.Wanted(f.Changes, f.Journal) {
 		return f, false
 	}
-	f.Waiter, f.TicksOften = s.waiter(), s.room.Paced()
+	f.Waiter, f.TicksOften = s.waiter(), s.room.Lifetime().Paced()
 	f.Blocked = !s.owner.HoldsClaim() || s.owner.AwaitsReminder()
 	f.Interval, f.NextTick = s.interval(), s.owner.NextSharedTick()
 	return f, true
@@ -65,7 +65,7 @@ func (s *Saver) journalSuffices(now time.Time) bool {
 
 // nextInterval returns the time from a checkpoint that is encoded now to the next periodic one.
 func (s *Saver) nextInterval() time.Duration {
-	if s.room.Journaled() && !s.room.Ticks() {
+	if s.room.Commit().Journaling() && !s.room.Ticks().On {
 		return s.kind.Budget().Stretch(rooms.JournalCheckpoints)
 	}
 	return s.interval()

@@ -39,7 +39,7 @@ func (s *Saver) HasJournal() bool { return s.journal.tail != nil }
 
 // Journaling reports whether the room has a journal, and has not degraded to checkpoints alone. Then none of its output
 // goes beyond what the store has.
-func (s *Saver) Journaling() bool { return s.HasJournal() && s.room.Journaled() }
+func (s *Saver) Journaling() bool { return s.HasJournal() && s.room.Commit().Journaling() }
 
 // JournalIsStored reports whether the room has a journal that the store can continue without a checkpoint.
 func (s *Saver) JournalIsStored() bool { return s.Journaling() && !s.journal.needsCheckpoint }
@@ -51,7 +51,7 @@ func (s *Saver) Released() uint64 {
 	if !s.HasJournal() {
 		return 0
 	}
-	return s.room.Releases(s.journal.tail.Stored())
+	return s.room.Encoder().Releases(s.journal.tail.Stored())
 }
 
 // Unacknowledged returns the number of journal entries that wait for the store. Any goroutine may call it.
@@ -64,7 +64,7 @@ func (s *Saver) Unacknowledged() (entries int) {
 
 // JournalIsDrained reports whether the room knows that all its entries are durable, and has run their Durable callbacks.
 func (s *Saver) JournalIsDrained() bool {
-	return s.journal.seen == s.room.Recorded() && s.room.Waiting() == 0
+	return s.journal.seen == s.room.Commit().LastEntry() && s.room.Waiting() == 0
 }
 
 // ReadJournal handles the store's responses to the journal's writes, and decides whether the room pauses. It also returns
@@ -102,12 +102,12 @@ func (s *Saver) WriteJournal() {
 		return
 	}
 	origin := s.kind.origin
-	began, relayed := time.Since(origin), s.room.Relayed()
+	began, relayed := time.Since(origin), s.room.Encoder().Relayed()
 	if next := j.writes.Next(); began < next {
 		j.wakeAt = timer.Earliest(j.wakeAt, origin.Add(next))
 		return
 	}
-	if s.writeEntries(false) || s.room.Relayed() > relayed {
+	if s.writeEntries(false) || s.room.Encoder().Relayed() > relayed {
 		j.writes.Made(began, time.Since(origin))
 	}
 }
@@ -115,15 +115,15 @@ func (s *Saver) WriteJournal() {
 // FlushJournal queues all of the room's new entries for the store. It runs the room's code, which may fail.
 func (s *Saver) FlushJournal() { s.writeEntries(true) }
 
-// writeEntries queues the result of actor.Room.TakeWrite for the store, and reports whether there were entries.
+// writeEntries queues the result of actor.Room.Encoder.TakeWrite for the store, and reports whether there were entries.
 func (s *Saver) writeEntries(all bool) bool {
 	j := &s.journal
 	if j.tail == nil || s.owner.AwaitsReminder() {
 		return false
 	}
-	w, err := s.room.TakeWrite(all)
+	w, err := s.room.Encoder().TakeWrite(all)
 	if err != nil { // the checkpoint fails in the same way, which is reported
-		j.hold(w.Cause, s.room.Recorded())
+		j.hold(w.Cause, s.room.Commit().LastEntry())
 		return false
 	}
 	bytes := 0

@@ -56,7 +56,7 @@ func (s *Saver) checkLag(now time.Time, out Output) time.Time {
 	if j.overflow != nil {
 		since = timer.Earliest(since, j.overflow.since)
 	}
-	if !s.room.Journaled() { // nothing waits for the store
+	if !s.room.Commit().Journaling() { // nothing waits for the store
 		since = time.Time{}
 	}
 
@@ -98,7 +98,7 @@ func (s *Saver) setFlow(now time.Time, next flow) {
 		s.log().Debug().Bool("frozen", false).Msg("room resumed")
 	}
 	if was == stalled || next == stalled {
-		s.room.Suspend(now)
+		s.room.Stalled(now, now)
 	}
 }
 
@@ -115,7 +115,7 @@ func (s *Saver) degrade(now time.Time, out Output) {
 
 // rejournal ends degraded mode with the next checkpoint. Later entries are sent once that is stored.
 func (s *Saver) rejournal() {
-	if !s.HasJournal() || s.room.Journaled() || s.owner.StoreDown() || s.schedule.IsRejected() {
+	if !s.HasJournal() || s.room.Commit().Journaling() || s.owner.StoreDown() || s.schedule.IsRejected() {
 		return
 	}
 	if s.room.Rejournal() {

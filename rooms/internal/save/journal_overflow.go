@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/base/sys/timer"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/call"
 )
 
 // A room's checkpoint and its journal together stay within the store's limit on a checkpoint. So whatever a journal has
@@ -15,7 +15,7 @@ import (
 // overflow describes entries that wait for a checkpoint.
 type overflow struct {
 	since time.Time
-	cause actor.Cause
+	cause call.Cause
 	entry uint64 // one of the write that has the cause
 }
 
@@ -23,12 +23,12 @@ type overflow struct {
 func (o *overflow) saved(n uint64) {
 	o.since = time.Now()
 	if n >= o.entry {
-		o.cause = actor.Cause{}
+		o.cause = call.Cause{}
 	}
 }
 
 // hold keeps further entries from the store until it has taken a checkpoint.
-func (j *journal) hold(cause actor.Cause, entry uint64) {
+func (j *journal) hold(cause call.Cause, entry uint64) {
 	if j.overflow == nil {
 		j.overflow, j.needsCheckpoint = &overflow{since: time.Now()}, true
 		j.wakeAt = timer.Earliest(j.wakeAt, j.overflow.since.Add(PauseAfter))
@@ -46,8 +46,8 @@ func (s *Saver) stopConfirming(why error) {
 		return
 	}
 	if o := s.journal.overflow; o != nil && !o.cause.IsZero() {
-		s.room.Fail(o.cause, fmt.Errorf("the room cannot be saved after this action: %w", why))
+		s.room.Calls().Fail(o.cause, fmt.Errorf("the room cannot be saved after this action: %w", why))
 		return
 	}
-	s.journal.hold(actor.Cause{}, 0)
+	s.journal.hold(call.Cause{}, 0)
 }

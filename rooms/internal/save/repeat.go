@@ -14,7 +14,7 @@ func (s *Saver) takeRepeat(now time.Time) bool {
 	if !due || s.InFlight() || s.room.Dirty() {
 		return false
 	}
-	s.room.Touch()
+	s.room.Commit().Changed()
 	s.schedule.SetDue(now)
 	return true
 }
@@ -24,7 +24,7 @@ const saveAgainSpread = 300 * time.Millisecond
 
 // SaveAgain saves the whole room soon, whether or not it has changed.
 func (s *Saver) SaveAgain(now time.Time) {
-	s.room.Touch()
+	s.room.Commit().Changed()
 	s.dropBase()
 	s.schedule.SetDue(now.Add(s.spread(saveAgainSpread)))
 }

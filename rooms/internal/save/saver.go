@@ -10,6 +10,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/sys/timer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/record"
 	"github.com/limpet-games/limpet/snapshot"
 )
 
@@ -60,7 +61,7 @@ type Saver struct {
 
 	// The latest save, for which the next result from the writer is.
 	seq  uint64
-	cut  actor.CheckpointMark // what it covers
+	cut  record.Mark // what it covers
 	form form
 
 	afterFailover bool // PostponeFirst has postponed the first save

@@ -13,6 +13,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/command"
 	"github.com/limpet-games/limpet/rooms/internal/save/commit"
 	"github.com/limpet-games/limpet/rooms/internal/save/recentwrites"
 	"github.com/limpet-games/limpet/snapshot"
@@ -165,7 +166,7 @@ func (l *loop) run(d time.Duration) {
 
 // write changes the room by so many bytes, which do not compress.
 func (l *loop) write(bytes int) commit.Promise {
-	c := actor.Command{Data: make([]byte, bytes)}
+	c := command.Command{Data: make([]byte, bytes)}
 	rand.Read(c.ID[:])
 	rand.Read(c.Data)
 	_, promise := l.room.Command(time.Now(), c)
@@ -178,12 +179,12 @@ func TestChangeIsDurableOnlyOnceTheStoreHasIt(t *testing.T) {
 			l.store.fail(snapshot.ErrUnknown)
 			change := l.write(10)
 			l.run(5 * time.Second)
-			if l.room.IsDurable(change) || !l.Unsaved() || l.UnsavedSince().IsZero() {
+			if l.room.Commit().Durable(change) || !l.Unsaved() || l.UnsavedSince().IsZero() {
 				t.Errorf("%v: the change counts as saved in an outage", d)
 			}
 			l.store.fail(nil)
 			l.run(5 * time.Second)
-			if !l.room.IsDurable(change) || l.Unsaved() || l.InFlight() {
+			if !l.room.Commit().Durable(change) || l.Unsaved() || l.InFlight() {
 				t.Errorf("%v: the change is not saved after the outage", d)
 			}
 		})
@@ -195,7 +196,7 @@ func TestOutputWaitsForTheJournalAndTheRoomPauses(t *testing.T) {
 		l.store.fail(snapshot.ErrUnknown)
 		l.write(10)
 		l.run(PauseAfter / 2)
-		entry := l.room.Depends()
+		entry := l.room.Commit().Depends()
 		if l.Released() >= entry || l.Unacknowledged() == 0 || l.Paused() {
 			t.Errorf("entry %d of %d is released, %d wait; paused: %t", l.Released(), entry, l.Unacknowledged(), l.Paused())
 		}
@@ -249,7 +250,7 @@ func TestNothingIsWrittenAheadOfTheReminderOrTheClaim(t *testing.T) {
 			}
 			*c.obstacle(l) = false
 			l.run(3 * tick)
-			if !l.room.IsDurable(change) {
+			if !l.room.Commit().Durable(change) {
 				t.Errorf("%s: the change is not saved afterwards", name)
 			}
 		})
@@ -263,7 +264,7 @@ func TestResponsesAboutTheClaimAreVerdicts(t *testing.T) {
 				l.store.fail(err)
 				change := l.write(10)
 				l.run(3 * tick)
-				if l.verdict != want || l.room.IsDurable(change) {
+				if l.verdict != want || l.room.Commit().Durable(change) {
 					t.Errorf("%v, %v: verdict %d, want %d", d, err, l.verdict, want)
 				}
 			})
@@ -311,7 +312,7 @@ func TestEntriesBeyondTheLimitWaitForACheckpoint(t *testing.T) {
 		l.run(tick)
 		l.write(40 << 10)
 		l.run(2 * Gather)
-		if saves, appends := l.store.counts(); saves != 2 || appends != 1 || l.Released() < l.room.Depends() {
+		if saves, appends := l.store.counts(); saves != 2 || appends != 1 || l.Released() < l.room.Commit().Depends() {
 			t.Errorf("%d checkpoints and %d appends, want a checkpoint to release the second change", saves, appends)
 		}
 	})

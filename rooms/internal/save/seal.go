@@ -7,6 +7,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/record"
 	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
 	"github.com/limpet-games/limpet/snapshot"
 )
@@ -29,7 +30,7 @@ type unsealed struct {
 }
 
 // newCheckpoint copies an encoded room into its next checkpoint.
-func (s *Saver) newCheckpoint(now time.Time, c snapshot.Claim, body []byte, cut actor.CheckpointMark) unsealed {
+func (s *Saver) newCheckpoint(now time.Time, c snapshot.Claim, body []byte, cut record.Mark) unsealed {
 	s.seq++
 	s.compression.skipped = false
 	s.dropBase()
@@ -51,7 +52,7 @@ const taskOverhead = 512
 // pendingBytes returns an upper bound for the size of a room's messages and tasks in its checkpoint. They do not count
 // toward the store's limit: they leave only once they are stored, so a checkpoint that they made too large would stay so.
 func pendingBytes(a *actor.Room) int {
-	n := a.MessageStatus().Bytes + a.MissedBytes()
+	n := a.Mail().Status().Bytes + a.Ending().MissedBytes()
 	if tasks := a.WaitingTasks(); tasks > 0 {
 		n += rooms.MaxTaskBytes + tasks*taskOverhead
 	}

@@ -14,7 +14,7 @@ const (
 
 // PostponeFirst is for a room that is restored along with many others, which its checkpoint would delay.
 func (s *Saver) PostponeFirst(began time.Time) {
-	if s.HasJournal() || s.room.HasStart() { // what Start changes may differ next time
+	if s.HasJournal() || s.room.Calls().HasStart() { // what Start changes may differ next time
 		return
 	}
 	s.schedule.Postpone(began.Add(max(s.spread(s.interval()), FailoverPause+s.spread(FailoverPause))))

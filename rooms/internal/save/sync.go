@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/record"
 	"github.com/limpet-games/limpet/rooms/internal/save/recentwrites"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -17,7 +17,7 @@ import (
 
 // encodeNow creates the next checkpoint under the given claim.
 func (s *Saver) encodeNow(now time.Time, c snapshot.Claim) (req snapshot.SaveRequest, err error) {
-	_, err = s.room.EncodeFor(func(body []byte, cut actor.CheckpointMark) (err error) {
+	_, err = s.room.Encoder().EncodeFor(func(body []byte, cut record.Mark) (err error) {
 		u := s.takeWhole(now, c, body, cut)
 		req, err = u.seal(nil)
 		return err
@@ -136,7 +136,7 @@ func (s *Saver) SaveLast(c snapshot.Claim, within time.Duration, later Repeater)
 
 // Pack makes a checkpoint of a room that was encoded for a migration. The hand-off of the claim stores it. The request
 // lacks its data, which seal returns. Any goroutine may call seal, once.
-func (s *Saver) Pack(now time.Time, body []byte, cut actor.CheckpointMark) (_ snapshot.SaveRequest, seal func() ([]byte, error)) {
+func (s *Saver) Pack(now time.Time, body []byte, cut record.Mark) (_ snapshot.SaveRequest, seal func() ([]byte, error)) {
 	u := s.newCheckpoint(now, *s.claim, body, cut)
 	return u.req, func() ([]byte, error) {
 		req, err := u.seal(nil)
@@ -146,6 +146,6 @@ func (s *Saver) Pack(now time.Time, body []byte, cut actor.CheckpointMark) (_ sn
 
 // Stays is for a room whose migration has failed, so that what it has encoded was not stored.
 func (s *Saver) Stays(now time.Time) {
-	s.room.Touch()
+	s.room.Commit().Changed()
 	s.schedule.SetDue(now)
 }

@@ -1,6 +1,10 @@
-// Package outage decides how long a room waits for the members that a fault of the server has cut off.
+// Package outage hides the faults of the server from a room's game.
 //
-// A [Wait] is a pure state machine. It keeps these invariants:
+// A fault must not look like players leaving, or like their time running out. So the members that it cuts off become
+// followers, which count as connected, and the room holds its clock until they are back with their inputs. A [Part] does that
+// for one room. All that the handler can observe of it is the room's clock.Hold, which is stored and journaled.
+//
+// A [Wait] decides how long that takes, and is never stored. It keeps these invariants:
 //
 //  1. Until a limit has passed, the room's timers are held while a member is missing, resending or probed, and while a rewound
 //     room has no result of its roll call.
@@ -40,18 +44,9 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/base/peer"
+	"github.com/limpet-games/limpet/rooms/internal/actor/clock"
 	"github.com/limpet-games/limpet/rooms/internal/actor/deadline"
 	"github.com/limpet-games/limpet/wire"
-)
-
-// Phase is what a room holds back. The values are stored.
-type Phase uint8
-
-// The phases. Other events are handled in all of them, and so are inputs unless the room puts them in order.
-const (
-	Running    Phase = iota // nothing
-	TimersHeld              // timers, alarms and the expiry of grace periods
-	Paused                  // also ticks, and the time that the handler sees
 )
 
 // Cause is a fault that cuts members off.
@@ -104,7 +99,7 @@ const (
 	statuses
 )
 
-type member struct {
+type awaited struct {
 	status status
 	lostAt time.Time      // if missing
 	sent   peer.InputMark // if resending: its last input
@@ -130,7 +125,7 @@ type Wait struct {
 	ticks bool
 	limit time.Duration // of the whole wait
 
-	phase    Phase
+	phase    clock.Phase
 	lasting  bool // the current pause has lasted for noticeAfter
 	cause    Cause
 	rollCall rollCall
@@ -139,7 +134,7 @@ type Wait struct {
 	reached  time.Time // when the first member was connected after that; zero until then
 	heard    time.Time // when a resending member last made progress
 
-	members map[wire.MemberID]member
+	members map[wire.MemberID]awaited
 	count   [statuses]int // of the members; that of settled is not maintained
 }
 
@@ -148,18 +143,18 @@ type Wait struct {
 func New(now time.Time, ticks bool, grace time.Duration) *Wait {
 	w := &Wait{
 		ticks: ticks, limit: min(max(grace, minPatience), MaxWait),
-		phase: Paused, cause: GatewayLost, since: now, opened: now, reached: now,
-		members: map[wire.MemberID]member{},
+		phase: clock.Paused, cause: GatewayLost, since: now, opened: now, reached: now,
+		members: map[wire.MemberID]awaited{},
 	}
 	if ticks {
-		w.phase = TimersHeld
+		w.phase = clock.TimersHeld
 	}
 	return w
 }
 
 // Interrupt reports that no member has been able to play since the given time.
 func (w *Wait) Interrupt(now time.Time, cause Cause, since time.Time) {
-	w.phase, w.since, w.opened, w.heard = Paused, deadline.Earlier(w.since, since), now, now
+	w.phase, w.since, w.opened, w.heard = clock.Paused, deadline.Earlier(w.since, since), now, now
 	if cause == Stalled && (w.count[missing] > 0 || w.lacksMembers()) { // the earlier fault still sets the limits
 		if !w.reached.IsZero() {
 			w.reached = now
@@ -170,7 +165,7 @@ func (w *Wait) Interrupt(now time.Time, cause Cause, since time.Time) {
 }
 
 // Phase returns the current phase.
-func (w *Wait) Phase() Phase { return w.phase }
+func (w *Wait) Phase() clock.Phase { return w.phase }
 
 // Noticeable reports whether the last Advance found the room paused for so long that clients should be told.
 func (w *Wait) Noticeable() bool { return w.lasting }
@@ -178,17 +173,19 @@ func (w *Wait) Noticeable() bool { return w.lasting }
 // Cause returns the fault that sets the wait's limits.
 func (w *Wait) Cause() Cause { return w.cause }
 
-func (w *Wait) set(id wire.MemberID, m member) {
+func (w *Wait) set(id wire.MemberID, m awaited) {
 	w.count[w.members[id].status]--
 	w.count[m.status]++
 	w.members[id] = m
 }
 
 // Lose reports that a member was cut off.
-func (w *Wait) Lose(now time.Time, id wire.MemberID) { w.set(id, member{status: missing, lostAt: now}) }
+func (w *Wait) Lose(now time.Time, id wire.MemberID) {
+	w.set(id, awaited{status: missing, lostAt: now})
+}
 
 // LoseSilent is like Lose, for a member whose client had already stopped responding.
-func (w *Wait) LoseSilent(id wire.MemberID) { w.set(id, member{status: silent}) }
+func (w *Wait) LoseSilent(id wire.MemberID) { w.set(id, awaited{status: silent}) }
 
 // Misses reports whether the other members wait for this one to attach.
 func (w *Wait) Misses(id wire.MemberID) bool { return w.members[id].status == missing }
@@ -201,9 +198,9 @@ func (w *Wait) Attached(now time.Time, id wire.MemberID, sent peer.InputMark, ap
 	}
 	switch {
 	case !sent.Known():
-		w.set(id, member{status: probed, echoes: echoRounds})
+		w.set(id, awaited{status: probed, echoes: echoRounds})
 	case sent.After(applied):
-		w.set(id, member{status: resending, sent: sent})
+		w.set(id, awaited{status: resending, sent: sent})
 	default:
 		w.Settle(id)
 		return false
@@ -240,12 +237,12 @@ func (w *Wait) Echoed(now time.Time, id wire.MemberID) (probe bool) {
 }
 
 // Settle ends the wait for one member.
-func (w *Wait) Settle(id wire.MemberID) { w.set(id, member{}) }
+func (w *Wait) Settle(id wire.MemberID) { w.set(id, awaited{}) }
 
 // Left reports that a missing member's client has disconnected.
 func (w *Wait) Left(id wire.MemberID) {
 	if s := w.members[id].status; s == missing || s == silent {
-		w.set(id, member{status: absent})
+		w.set(id, awaited{status: absent})
 	}
 }
 
@@ -288,7 +285,7 @@ func (w *Wait) keptConnections() bool { return w.cause == Moved || w.cause == St
 
 // AwaitsReconnects reports whether the room is paused for members whose clients may have to reconnect.
 func (w *Wait) AwaitsReconnects() bool {
-	return w.phase == Paused && w.count[missing] > 0 && !w.keptConnections()
+	return w.phase == clock.Paused && w.count[missing] > 0 && !w.keptConnections()
 }
 
 // givesUpAt returns when the wait ends although members are missing.
@@ -322,7 +319,7 @@ func (w *Wait) endsAt() time.Time {
 // ticksAt returns when ticks continue although the wait does too, or zero.
 func (w *Wait) ticksAt() time.Time {
 	switch {
-	case !w.ticks, w.phase != Paused, w.reached.IsZero():
+	case !w.ticks, w.phase != clock.Paused, w.reached.IsZero():
 		return time.Time{}
 	case w.keptConnections():
 		return w.reached.Add(briefPause)
@@ -336,7 +333,7 @@ func (w *Wait) ticksAt() time.Time {
 
 // noticeAt returns when the pause becomes noticeable, or zero.
 func (w *Wait) noticeAt() time.Time {
-	if w.phase != Paused || w.lasting {
+	if w.phase != clock.Paused || w.lasting {
 		return time.Time{}
 	}
 	return w.opened.Add(noticeAfter)
@@ -348,13 +345,13 @@ func (w *Wait) Next() time.Time {
 }
 
 // Advance lowers the phase if that is due, and returns it. The wait is over once it is Running.
-func (w *Wait) Advance(now time.Time) Phase {
+func (w *Wait) Advance(now time.Time) clock.Phase {
 	if !w.endsAt().After(now) {
-		w.phase = Running
+		w.phase = clock.Running
 	} else if at := w.ticksAt(); !at.IsZero() && !at.After(now) {
-		w.phase = TimersHeld
+		w.phase = clock.TimersHeld
 	}
-	w.lasting = w.phase == Paused && (w.lasting || !w.noticeAt().After(now))
+	w.lasting = w.phase == clock.Paused && (w.lasting || !w.noticeAt().After(now))
 	return w.phase
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/base/peer"
+	"github.com/limpet-games/limpet/rooms/internal/actor/clock"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -53,14 +54,14 @@ func TestLimits(t *testing.T) {
 		w.Lose(now, 1)
 		w.Lose(now, 2)
 		tc.events(w)
-		until := func(p Phase) time.Duration {
+		until := func(p clock.Phase) time.Duration {
 			for w.Advance(now) > p {
 				w.TakeRollCall(now)
 				now = w.Next()
 			}
 			return now.Sub(start)
 		}
-		ticks, timers := until(TimersHeld), until(Running)
+		ticks, timers := until(clock.TimersHeld), until(clock.Running)
 		if absent := w.Absentees(now); ticks != tc.ticks || timers != tc.timers || !slices.Equal(absent, tc.absent) {
 			t.Errorf("%s: ticks after %v, timers after %v, absent %v; want %v, %v, %v", tc.name, ticks, timers, absent, tc.ticks, tc.timers, tc.absent)
 		}
@@ -73,7 +74,7 @@ func TestMembersCannotProlongAWait(t *testing.T) {
 		w := New(now, r.IntN(2) == 0, time.Hour)
 		w.Interrupt(now, Cause(r.IntN(int(Rewound)+1)), now.Add(-time.Minute))
 		w.Lose(now, 1)
-		for phase := Paused; phase != Running; now = now.Add(time.Duration(r.IntN(900)) * time.Millisecond) {
+		for phase := clock.Paused; phase != clock.Running; now = now.Add(time.Duration(r.IntN(900)) * time.Millisecond) {
 			switch id := wire.MemberID(r.IntN(4)); r.IntN(7) {
 			case 0:
 				w.Lose(now, id)
@@ -94,7 +95,7 @@ func TestMembersCannotProlongAWait(t *testing.T) {
 			was := phase
 			phase = w.Advance(now)
 			stuck := now.Sub(start) >= MaxWait || !w.Next().After(now)
-			if phase > was || (phase != Running && stuck) {
+			if phase > was || (phase != clock.Running && stuck) {
 				t.Fatalf("seed %d: phase %d follows %d after %v, next in %v", seed, phase, was, now.Sub(start), w.Next().Sub(now))
 			}
 		}

@@ -64,8 +64,11 @@ func (s *Sync) Snapshot(id wire.MemberID, eye statesync.Eye, refresh bool) ([]by
 	return append(state, s.shadow.Whole()...), nil
 }
 
-// Weights returns each field's share of the state traffic, largest first.
+// Weights returns each field's share of the state traffic, largest first. s may be nil.
 func (s *Sync) Weights() []statesync.Weight {
+	if s == nil {
+		return nil
+	}
 	if s.sampler.weights == nil {
 		return nil
 	}

@@ -142,8 +142,13 @@ func (s *Sync) Open(room Room, out *stream.Writer, recorder Recorder) {
 // Plan returns the layout of the shared state.
 func (s *Sync) Plan() *statesync.Plan { return s.plan }
 
-// Stats returns the counters.
-func (s *Sync) Stats() Stats { return s.shown }
+// Stats returns the counters. s may be nil.
+func (s *Sync) Stats() Stats {
+	if s == nil {
+		return Stats{}
+	}
+	return s.shown
+}
 
 // Prefetch loads what every update uses into the CPU's cache.
 func (s *Sync) Prefetch() {

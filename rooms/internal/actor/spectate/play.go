@@ -22,8 +22,13 @@ func (f *Feed) Play(eager bool) {
 }
 
 // Moved tells a packed feed that the next instance has taken over. It then sends
-// nothing more, because that instance continues from the packed position.
-func (f *Feed) Moved() { f.moved = true }
+// nothing more, because that instance continues from the packed position. f may be nil.
+func (f *Feed) Moved() {
+	if f == nil {
+		return
+	}
+	f.moved = true
+}
 
 // play sends what has passed the delay.
 func (f *Feed) play() {

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/base/sys/recent"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/messaging"
 	"github.com/limpet-games/limpet/rooms/internal/kind/compat"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 )
@@ -27,10 +27,10 @@ const (
 	maxAuthors = 8
 )
 
-// Room is what a [State] needs of its room. An *actor.Room implements it.
+// Room is what a [State] needs of its room.
 type Room interface {
 	HasMessages() bool
-	MessageStatus() actor.MessageStatus
+	MessageStatus() messaging.Status
 	Undelivered(to mail.Address) (_ []mail.Outcome, durable bool)
 	Clock(now time.Time) time.Time
 
@@ -42,12 +42,12 @@ type Room interface {
 // State is that of an instance that uses messages. The room's loop owns it. Other instances have a nil State, on which the
 // methods that say so may be called.
 type State struct {
-	counted  actor.MessageCounts // what the metrics include
-	closedAt time.Time           // when the room was first found closed with messages in progress
-	busyAt   time.Time           // the last step that has begun or ended with messages in progress
-	busy     bool                // it has ended so
-	overdue  bool                // those have outlasted CloseGrace
-	authors  []uint64            // the other builds that have sent messages
+	counted  messaging.Counts // what the metrics include
+	closedAt time.Time        // when the room was first found closed with messages in progress
+	busyAt   time.Time        // the last step that has begun or ended with messages in progress
+	busy     bool             // it has ended so
+	overdue  bool             // those have outlasted CloseGrace
+	authors  []uint64         // the other builds that have sent messages
 }
 
 // Step is called in each step. s may be nil.
@@ -82,6 +82,7 @@ func (s *State) Settle(now time.Time, room Room) {
 	}
 	s.overdue = room.Announced() || now.Sub(s.closedAt) >= CloseGrace
 	if s.overdue {
+		room.HoldAnnouncement(false)
 		room.Announce()
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/messaging"
 )
 
 type room struct {
@@ -12,11 +12,11 @@ type room struct {
 	busy, held, announced bool
 }
 
-func (r *room) HasMessages() bool                  { return r.busy }
-func (r *room) MessageStatus() actor.MessageStatus { return actor.MessageStatus{} }
-func (r *room) HoldAnnouncement(hold bool)         { r.held = hold }
-func (r *room) Announce()                          { r.announced = true }
-func (r *room) Announced() bool                    { return r.announced }
+func (r *room) HasMessages() bool               { return r.busy }
+func (r *room) MessageStatus() messaging.Status { return messaging.Status{} }
+func (r *room) HoldAnnouncement(hold bool)      { r.held = hold }
+func (r *room) Announce()                       { r.announced = true }
+func (r *room) Announced() bool                 { return r.announced }
 
 func TestMembersOfAClosedRoomWaitForItsMessagesOnlySoLong(t *testing.T) {
 	var s State

@@ -5,7 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/messaging"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -26,8 +26,8 @@ type Counters struct{ Sent, Failed, Overflow, Accepted, Rejected prometheus.Coun
 // Status returns which of the room's messages are waiting, and why. It also updates the counters.
 func (s *State) Status(room Room, c *Counters) Status {
 	m := room.MessageStatus()
-	c.add(m.MessageCounts, s.counted)
-	s.counted = m.MessageCounts
+	c.add(m.Counts, s.counted)
+	s.counted = m.Counts
 	status := Status{Outbox: m.Outbox, Senders: m.Senders, Deferred: m.Deferred, StalledOn: m.Slowest.Room, Why: m.Slowest.Why}
 	switch {
 	case m.Slowest.Room != "":
@@ -39,7 +39,7 @@ func (s *State) Status(room Room, c *Counters) Status {
 	return status
 }
 
-func (c *Counters) add(now, was actor.MessageCounts) {
+func (c *Counters) add(now, was messaging.Counts) {
 	add := func(c prometheus.Counter, n uint64) {
 		if n > 0 {
 			c.Add(float64(n))

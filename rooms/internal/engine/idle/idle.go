@@ -33,7 +33,7 @@ const (
 // alarmHorizon is how long before an alarm its room is no longer unloaded.
 const alarmHorizon = reminder.AlarmLead + time.Second
 
-// Room is what a [Watch] reads of its room. An *actor.Room implements it.
+// Room is what a [Watch] reads of its room.
 type Room interface {
 	Needs() actor.Needs
 	EmptyAfter(unused bool) time.Duration

@@ -12,7 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/call"
 	"github.com/limpet-games/limpet/rooms/internal/actor/share"
 )
 
@@ -31,7 +31,7 @@ type Metrics struct {
 // Reading is what a [Meter] has counted since its instance began.
 type Reading struct {
 	Inputs, Ticks, Skipped uint64
-	Numbers                []actor.Number
+	Numbers                []call.Number
 	late                   windowMax
 }
 
@@ -86,7 +86,7 @@ func (m *Meter) Late(to *Metrics, now time.Time, late time.Duration) {
 
 // Room reports numbers. An *actor.Room implements it.
 type Room interface {
-	Measure(now time.Time, to []actor.Number) []actor.Number
+	Measure(now time.Time, to []call.Number) []call.Number
 }
 
 // Measure collects the room's numbers if that is due. It reports whether it has run the room's code, which may fail.

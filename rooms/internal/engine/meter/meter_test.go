@@ -7,16 +7,16 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/call"
 	"github.com/limpet-games/limpet/rooms/internal/actor/share"
 )
 
 // room reports how often it was asked.
 type room struct{ asked float64 }
 
-func (r *room) Measure(_ time.Time, to []actor.Number) []actor.Number {
+func (r *room) Measure(_ time.Time, to []call.Number) []call.Number {
 	r.asked++
-	return append(to, actor.Number{Name: "asked", Value: r.asked})
+	return append(to, call.Number{Name: "asked", Value: r.asked})
 }
 
 func TestNumbersFollowTheLastStepWithinASecond(t *testing.T) {

@@ -4,15 +4,16 @@ import (
 	"slices"
 	"time"
 
-	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/actor/cooldown"
+	"github.com/limpet-games/limpet/rooms/internal/actor/outage"
+	"github.com/limpet-games/limpet/rooms/internal/actor/poison"
 	"github.com/limpet-games/limpet/wire"
 )
 
-// Room is an instance whose code has failed. An *actor.Room implements it.
+// Room is an instance whose code has failed. A *call.Caller implements it.
 type Room interface {
-	Poisoned() (actor.Poison, bool)
-	Settles(actor.Poison) bool
+	Poisoned() (poison.ID, bool)
+	Settles(poison.ID) bool
 	InAction() bool
 	AddCooldown(to *cooldown.Table, hung bool)
 }
@@ -74,18 +75,18 @@ func (f *Table) CooldownsOf(id wire.RoomID) *cooldown.Table {
 }
 
 // KeepRewind keeps a failed instance's rewind for the next one.
-func (f *Table) KeepRewind(id wire.RoomID, w actor.Rewind) {
+func (f *Table) KeepRewind(id wire.RoomID, w outage.Rewind) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.roomLocked(id).rewind = w
 }
 
 // RewindOf returns what KeepRewind has kept. A room ignores it unless it fits the checkpoint.
-func (f *Table) RewindOf(id wire.RoomID) actor.Rewind {
+func (f *Table) RewindOf(id wire.RoomID) outage.Rewind {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if r, known := f.rooms.Get(id); known {
 		return r.rewind
 	}
-	return actor.Rewind{}
+	return outage.Rewind{}
 }

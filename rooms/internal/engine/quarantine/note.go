@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/actor/cooldown"
+	"github.com/limpet-games/limpet/rooms/internal/actor/poison"
 	"github.com/limpet-games/limpet/rooms/internal/engine/hostcall"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -59,7 +59,7 @@ func (f *Table) noteFor(id wire.RoomID, now time.Time) *failureNote {
 }
 
 // decodeNote decodes a note. Empty input is an empty note.
-func decodeNote(raw []byte) (n failureNote, poison []actor.Poison, err error) {
+func decodeNote(raw []byte) (n failureNote, failures []poison.ID, err error) {
 	if o, aside := snapshot.ReadOrigin(raw); aside {
 		raw = o.Note
 	}
@@ -70,13 +70,13 @@ func decodeNote(raw []byte) (n failureNote, poison []actor.Poison, err error) {
 		return n, nil, fmt.Errorf("decode note: %w", err)
 	}
 	for _, p := range n.Poison {
-		q := actor.Poison{Member: p.Member, N: p.N}
+		q := poison.ID{Member: p.Member, N: p.N}
 		if copy(q.Instance[:], p.Instance) != len(q.Instance) {
 			return n, nil, fmt.Errorf("decode note: client instance of %d bytes", len(p.Instance))
 		}
-		poison = append(poison, q)
+		failures = append(failures, q)
 	}
-	return n, poison, nil
+	return n, failures, nil
 }
 
 // LearnNote merges a stored note into the quarantine.
@@ -114,7 +114,7 @@ func (f *Table) Note(c snapshot.Claim, now time.Time) (snapshot.NoteRequest, boo
 }
 
 // PoisonIn returns the inputs that a room with the given note skips.
-func PoisonIn(note []byte) ([]actor.Poison, error) {
+func PoisonIn(note []byte) ([]poison.ID, error) {
 	_, poison, err := decodeNote(note)
 	return poison, err
 }

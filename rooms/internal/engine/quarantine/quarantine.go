@@ -20,8 +20,9 @@ import (
 	"github.com/limpet-games/limpet/internal/base/sys/timer"
 	"github.com/limpet-games/limpet/internal/base/sys/version"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/actor/cooldown"
+	"github.com/limpet-games/limpet/rooms/internal/actor/outage"
+	"github.com/limpet-games/limpet/rooms/internal/actor/poison"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -50,7 +51,7 @@ type Table struct {
 
 type poisonedInput struct {
 	room  wire.RoomID
-	input actor.Poison
+	input poison.ID
 }
 
 // failedRoom is the failure history of one room.
@@ -58,7 +59,7 @@ type failedRoom struct {
 	incarnation wire.Incarnation // 0 until it is known
 	failures    []failureTime    // the last MaxFailures of each build, oldest first
 	number      uint64           // of the last note known
-	rewind      actor.Rewind     // of the last instance that has panicked
+	rewind      outage.Rewind    // of the last instance that has panicked
 	cooldowns   *cooldown.Table  // in this build; may be nil
 }
 
@@ -237,7 +238,7 @@ func (f *Table) Forget(id wire.RoomID) {
 }
 
 // Blame remembers an input or a call on which a room's code failed in this build.
-func (f *Table) Blame(id wire.RoomID, p actor.Poison) {
+func (f *Table) Blame(id wire.RoomID, p poison.ID) {
 	f.addPoison(id, p)
 	if p.Lasting() {
 		f.addPoison(id, p.FailedIn(f.build))
@@ -245,7 +246,7 @@ func (f *Table) Blame(id wire.RoomID, p actor.Poison) {
 }
 
 // addPoison remembers an input on which a room's code failed.
-func (f *Table) addPoison(id wire.RoomID, p actor.Poison) {
+func (f *Table) addPoison(id wire.RoomID, p poison.ID) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if slices.Contains(f.poison, poisonedInput{id, p}) {
@@ -255,10 +256,10 @@ func (f *Table) addPoison(id wire.RoomID, p actor.Poison) {
 }
 
 // PoisonOf returns the inputs that a room skips.
-func (f *Table) PoisonOf(id wire.RoomID) []actor.Poison {
+func (f *Table) PoisonOf(id wire.RoomID) []poison.ID {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	var ps []actor.Poison
+	var ps []poison.ID
 	for _, p := range f.poison {
 		if p.room == id {
 			ps = append(ps, p.input)

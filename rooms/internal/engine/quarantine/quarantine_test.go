@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/actor/cooldown"
+	"github.com/limpet-games/limpet/rooms/internal/actor/poison"
 	"github.com/limpet-games/limpet/rooms/internal/engine/hostcall"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -16,7 +16,7 @@ func TestNotesOfTheStoreAreBounded(t *testing.T) {
 	f := New("")
 	now := time.Now()
 	for i := range maxPoisoned + 100 {
-		f.addPoison("k/a", actor.Poison{Member: 1, N: wire.Input(i)})
+		f.addPoison("k/a", poison.ID{Member: 1, N: wire.Input(i)})
 		f.Record("k/a", now.Add(time.Duration(i)*time.Second), false)
 	}
 	n := f.noteFor("k/a", now)
@@ -83,12 +83,12 @@ func TestKindQuarantine(t *testing.T) {
 
 // failing is a room that has failed on an input, if it has a poison.
 type failing struct {
-	poison   actor.Poison
+	poison   poison.ID
 	inAction bool
 }
 
-func (r failing) Poisoned() (actor.Poison, bool)    { return r.poison, r.poison != actor.Poison{} }
-func (r failing) Settles(actor.Poison) bool         { return false }
+func (r failing) Poisoned() (poison.ID, bool)       { return r.poison, r.poison != poison.ID{} }
+func (r failing) Settles(poison.ID) bool            { return false }
 func (r failing) InAction() bool                    { return r.inAction }
 func (r failing) AddCooldown(*cooldown.Table, bool) {}
 
@@ -98,8 +98,8 @@ func TestActionsCostTheirRoomOnlyIfSkippingThemDoesNotHelp(t *testing.T) {
 		quarantined bool
 	}{
 		"nothing to blame": {func(wire.Input) failing { return failing{} }, true},
-		"new actions":      {func(n wire.Input) failing { return failing{actor.Poison{Member: 1, N: n + 1}, true} }, false},
-		"the same action":  {func(wire.Input) failing { return failing{actor.Poison{Member: 1, N: 1}, true} }, true},
+		"new actions":      {func(n wire.Input) failing { return failing{poison.ID{Member: 1, N: n + 1}, true} }, false},
+		"the same action":  {func(wire.Input) failing { return failing{poison.ID{Member: 1, N: 1}, true} }, true},
 	} {
 		f, now := New(""), time.Now()
 		var wait time.Duration

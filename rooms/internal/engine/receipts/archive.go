@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
 	"github.com/limpet-games/limpet/rooms/internal/save/codec"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -28,7 +28,7 @@ type packedReceipts struct {
 }
 
 // packReceipts returns the data of a batch.
-func packReceipts(room wire.RoomID, list []actor.Receipt) ([]byte, error) {
+func packReceipts(room wire.RoomID, list []checkpoint.Receipt) ([]byte, error) {
 	var p packedReceipts
 	list = slices.Clone(list)
 	for i := range list {
@@ -60,7 +60,7 @@ func (b *receiptBatch) unpack() (p packedReceipts, err error) {
 }
 
 // receipt decodes one receipt of the batch.
-func (b *receiptBatch) receipt(room wire.RoomID, id wire.Instance) (*actor.Receipt, error) {
+func (b *receiptBatch) receipt(room wire.RoomID, id wire.Instance) (*checkpoint.Receipt, error) {
 	p, err := b.unpack()
 	if err != nil {
 		return nil, err
@@ -69,7 +69,7 @@ func (b *receiptBatch) receipt(room wire.RoomID, id wire.Instance) (*actor.Recei
 	if err != nil {
 		return nil, err
 	}
-	var list []actor.Receipt
+	var list []checkpoint.Receipt
 	if err := codec.Decoding.Unmarshal(plain, &list); err != nil {
 		return nil, err
 	}
@@ -127,7 +127,7 @@ func (a *Archive) add(stored snapshot.ReceiptBatch) error {
 }
 
 // Find returns a receipt, or nil.
-func (a *Archive) Find(id wire.Instance) (*actor.Receipt, error) {
+func (a *Archive) Find(id wire.Instance) (*checkpoint.Receipt, error) {
 	a.mu.Lock()
 	b := a.index[id]
 	a.mu.Unlock()

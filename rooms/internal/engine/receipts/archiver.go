@@ -5,15 +5,15 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
 
-// Room is what an [Archiver] needs of its room. An *actor.Room implements it.
+// Room is what an [Archiver] needs of its room.
 type Room interface {
-	Receipts() []actor.Receipt
-	Archivable(all bool) []actor.Receipt
+	Receipts() []checkpoint.Receipt
+	Archivable(all bool) []checkpoint.Receipt
 	DropReceipts(n int)
 }
 
@@ -73,7 +73,7 @@ func (a *Archiver) Step(ctx context.Context, s *Archives, in *Instance) {
 	}
 }
 
-func (a *Archiver) start(ctx context.Context, s *Archives, id wire.RoomID, list []actor.Receipt, loop interface{ Wake() }) {
+func (a *Archiver) start(ctx context.Context, s *Archives, id wire.RoomID, list []checkpoint.Receipt, loop interface{ Wake() }) {
 	w := &archiveWrite{count: len(list), done: make(chan error, 1)}
 	a.write = w
 	s.spawn(func() {

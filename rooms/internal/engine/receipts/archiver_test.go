@@ -9,7 +9,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/internal/base/cluster/clock"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
 	"github.com/limpet-games/limpet/rooms/internal/save/recentwrites"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -25,14 +25,14 @@ func (s store) AddReceipts(context.Context, wire.RoomID, snapshot.ReceiptBatch) 
 
 // room has receipts, of which the first ones are durable.
 type room struct {
-	all     []actor.Receipt
+	all     []checkpoint.Receipt
 	durable int
 }
 
-func (r *room) Receipts() []actor.Receipt       { return r.all }
-func (r *room) Archivable(bool) []actor.Receipt { return r.all[:r.durable] }
-func (r *room) DropReceipts(n int)              { r.all, r.durable = r.all[n:], max(0, r.durable-n) }
-func (r *room) Wake()                           {}
+func (r *room) Receipts() []checkpoint.Receipt       { return r.all }
+func (r *room) Archivable(bool) []checkpoint.Receipt { return r.all[:r.durable] }
+func (r *room) DropReceipts(n int)                   { r.all, r.durable = r.all[n:], max(0, r.durable-n) }
+func (r *room) Wake()                                {}
 
 func TestRoomKeepsAReceiptUntilItsArchiveHasIt(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -52,7 +52,7 @@ func TestRoomKeepsAReceiptUntilItsArchiveHasIt(t *testing.T) {
 				Go: func(f func()) { go f() },
 			})
 			durable, recent := wire.Instance{1}, wire.Instance{2}
-			r := &room{all: []actor.Receipt{{ID: durable[:]}, {ID: recent[:]}}, durable: 1}
+			r := &room{all: []checkpoint.Receipt{{ID: durable[:]}, {ID: recent[:]}}, durable: 1}
 			var a Archiver
 			for range 3 {
 				a.Step(t.Context(), s, &Instance{Claim: &snapshot.Claim{Room: "k/a"}, Room: r, Loop: r, Closed: c.closed})

@@ -32,7 +32,8 @@ import (
 	"github.com/limpet-games/limpet/internal/base/cluster/clock"
 	"github.com/limpet-games/limpet/internal/base/sys/metric"
 	"github.com/limpet-games/limpet/internal/base/sys/retry"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
+	"github.com/limpet-games/limpet/rooms/internal/actor/command"
 	"github.com/limpet-games/limpet/rooms/internal/save/batch"
 	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
 	"github.com/limpet-games/limpet/rooms/internal/save/recentwrites"
@@ -164,7 +165,7 @@ func (s *Archives) Refusal(a *Archive, checkpointFull bool) *wire.Error {
 }
 
 // Write archives receipts of durable commands. It retries until that is done, the store is full, or ctx ends.
-func (s *Archives) Write(ctx context.Context, room wire.RoomID, list []actor.Receipt) error {
+func (s *Archives) Write(ctx context.Context, room wire.RoomID, list []checkpoint.Receipt) error {
 	data, err := packReceipts(room, list)
 	if err != nil {
 		return err
@@ -264,7 +265,7 @@ func (s *Archives) WriteStored(ctx context.Context, l snapshot.LoadResult) error
 	return nil
 }
 
-func storedReceipts(l snapshot.LoadResult) ([]actor.Receipt, error) {
+func storedReceipts(l snapshot.LoadResult) ([]checkpoint.Receipt, error) {
 	if l.Err != nil {
 		return nil, l.Err
 	}
@@ -272,7 +273,7 @@ func storedReceipts(l snapshot.LoadResult) ([]actor.Receipt, error) {
 	if err != nil {
 		return nil, err
 	}
-	return actor.StoredReceipts(c.Body, c.Journal.Entries)
+	return command.StoredReceipts(c.Body, c.Journal.Entries)
 }
 
 // acceptsOnlyCloses reports whether err comes from a full store in which closing rooms frees space, as in Redis. On a full disk,

@@ -9,7 +9,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/internal/base/cluster/clock"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
 	"github.com/limpet-games/limpet/rooms/internal/save/recentwrites"
 	"github.com/limpet-games/limpet/test/support/memstore"
 	"github.com/limpet-games/limpet/wire"
@@ -23,7 +23,7 @@ func TestAnotherHostFindsAReceiptUntilItExpires(t *testing.T) {
 				Live: func(wire.RoomID) bool { return true }, MaxRoomBytes: 1})
 		}
 		key := wire.Instance{1}
-		if err := host().Write(t.Context(), "bank/one", []actor.Receipt{{ID: key[:]}}); err != nil {
+		if err := host().Write(t.Context(), "bank/one", []checkpoint.Receipt{{ID: key[:]}}); err != nil {
 			t.Fatal(err)
 		}
 

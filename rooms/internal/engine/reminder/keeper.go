@@ -53,7 +53,7 @@ func startAt(n actor.Needs) (at time.Time, needed bool) {
 	return at, !at.IsZero()
 }
 
-// Room is what a [Keeper] reads of its room. An *actor.Room implements it.
+// Room is what a [Keeper] reads of its room.
 type Room interface {
 	Needs() actor.Needs
 	Clock(now time.Time) time.Time

@@ -6,7 +6,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/internal/base/cluster/history"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/member"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -21,7 +21,7 @@ type Recorder struct {
 }
 
 // compare compares two member lists in join order. Gateways record the events of connected members.
-func (r *Recorder) compare(room Room, before, after []actor.MemberStatus, lostGateway map[wire.MemberID]string) {
+func (r *Recorder) compare(room Room, before, after []member.Status, lostGateway map[wire.MemberID]string) {
 	for i := range before {
 		was := &before[i]
 		if len(after) > 0 && after[0].Member == was.Member {
@@ -49,14 +49,14 @@ func (r *Recorder) compare(room Room, before, after []actor.MemberStatus, lostGa
 	}
 }
 
-func (r *Recorder) note(what history.What, p *actor.MemberStatus, text string) {
+func (r *Recorder) note(what history.What, p *member.Status, text string) {
 	r.History.Add(history.Event{What: what, Room: string(r.Room), Member: uint64(p.Member), User: p.User(),
 		Conn: p.Conn.String(), Text: text})
 	r.logMember(p, "member "+string(what), text)
 }
 
 // logMember logs a member's event at debug level. At other levels it costs nothing.
-func (r *Recorder) logMember(p *actor.MemberStatus, what, why string) {
+func (r *Recorder) logMember(p *member.Status, what, why string) {
 	e := r.Log.Debug()
 	if !e.Enabled() {
 		return

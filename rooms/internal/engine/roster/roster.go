@@ -13,8 +13,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/base/sys/prefetch"
-	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/member"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -25,14 +24,11 @@ const (
 )
 
 // IsCurrent reports whether a result of [Roster.Members] is that of the room's last step.
-func IsCurrent(members []actor.MemberStatus) bool { return len(members) <= largeList }
+func IsCurrent(members []member.Status) bool { return len(members) <= largeList }
 
 // Room is what a [Roster] reads of its room. An *actor.Room implements it.
 type Room interface {
-	MemberChanges() uint32
-	MemberStatuses() []actor.MemberStatus
-	UpdateMemberStatuses(before []actor.MemberStatus, changes uint32) []actor.MemberStatus
-	Member(rooms.MemberID) rooms.Member
+	Roster() *member.Roster
 	WhyGone(wire.MemberID) *wire.Error
 }
 
@@ -48,10 +44,10 @@ type Roster struct {
 
 // list is an immutable snapshot of a room's members.
 type list struct {
-	changes uint32               // the room's change count at the snapshot
-	next    *time.Time           // earliest time of the next snapshot; nil in a small room
-	members []actor.MemberStatus // in join order
-	sleeper Room                 // replaces members while the room sleeps
+	changes uint32          // the room's change count at the snapshot
+	next    *time.Time      // earliest time of the next snapshot; nil in a small room
+	members []member.Status // in join order
+	sleeper Room            // replaces members while the room sleeps
 }
 
 // Prefetch loads what each step uses into the CPU's cache.
@@ -75,7 +71,7 @@ func (r *Roster) Publish(room Room, to Recorder) {
 	if before.next != nil && now.Before(*before.next) {
 		return
 	}
-	l := &list{changes: room.MemberChanges(), members: room.UpdateMemberStatuses(before.members, before.changes)}
+	l := &list{changes: room.Roster().Changes(), members: room.Roster().UpdateStatuses(before.members, before.changes)}
 	if len(l.members) > largeList {
 		l.next = new(now.Add(largeInterval))
 	}
@@ -104,7 +100,7 @@ func (r *Roster) LostGateway(members []wire.MemberID, why string) {
 
 // Sleep makes readers use the room directly, before it sleeps.
 func (r *Roster) Sleep(room Room) {
-	if l := r.list; l != nil && !r.IsBehind(room.MemberChanges()) {
+	if l := r.list; l != nil && !r.IsBehind(room.Roster().Changes()) {
 		r.set(&list{changes: l.changes, sleeper: room})
 	}
 }
@@ -112,7 +108,7 @@ func (r *Roster) Sleep(room Room) {
 // Wake publishes a list again, before a sleeping room resumes.
 func (r *Roster) Wake() {
 	if l := r.list; l != nil && l.sleeper != nil {
-		r.set(&list{changes: l.changes, members: l.sleeper.MemberStatuses()})
+		r.set(&list{changes: l.changes, members: l.sleeper.Roster().Statuses()})
 	}
 }
 
@@ -123,14 +119,14 @@ func (r *Roster) set(l *list) {
 }
 
 // Members returns the members in join order. The caller must not modify them.
-func (r *Roster) Members() []actor.MemberStatus {
+func (r *Roster) Members() []member.Status {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch l := r.list; {
 	case l == nil:
 		return nil
 	case l.sleeper != nil: // Wake waits for the lock
-		return l.sleeper.MemberStatuses()
+		return l.sleeper.Roster().Statuses()
 	default:
 		return l.members
 	}
@@ -144,8 +140,8 @@ func (r *Roster) Has(id wire.MemberID) bool {
 	case l == nil:
 		return false
 	case l.sleeper != nil:
-		return l.sleeper.Member(rooms.MemberID(id)) != nil
+		return l.sleeper.Roster().Get(id) != nil
 	default:
-		return slices.ContainsFunc(l.members, func(m actor.MemberStatus) bool { return m.Member == id })
+		return slices.ContainsFunc(l.members, func(m member.Status) bool { return m.Member == id })
 	}
 }

@@ -11,26 +11,24 @@ import (
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/member"
+	"github.com/limpet-games/limpet/rooms/internal/actor/parttest"
 	"github.com/limpet-games/limpet/wire"
 )
 
 // room has the members 1 to n.
 type room struct {
 	Room
+	t *testing.T
 	n int
 }
 
-func (r *room) MemberChanges() uint32 { return uint32(r.n) }
-
-func (r *room) MemberStatuses() (all []actor.MemberStatus) {
+func (r *room) Roster() *member.Roster {
+	b := parttest.New(r.t, rooms.Kind{}, rooms.Base{})
 	for i := range r.n {
-		all = append(all, actor.MemberStatus{Member: wire.MemberID(i + 1)})
+		b.Join(wire.MemberID(i+1), "")
 	}
-	return all
-}
-
-func (r *room) UpdateMemberStatuses([]actor.MemberStatus, uint32) []actor.MemberStatus {
-	return r.MemberStatuses()
+	return b.Members
 }
 
 var nowhere = Recorder{Log: new(zerolog.Nop())}
@@ -39,14 +37,14 @@ func TestLargeRoomIsPublishedOncePerSecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var r Roster
 		for _, n := range []int{1, largeList + 1, largeList + 2} {
-			r.Publish(&room{n: n}, nowhere)
+			r.Publish(&room{t: t, n: n}, nowhere)
 		}
 		due := r.Next(largeList + 2)
 		if got := r.Members(); len(got) != largeList+1 || IsCurrent(got) || time.Until(due) != largeInterval {
 			t.Errorf("%d members are published, and the next list is due in %v", len(got), time.Until(due))
 		}
 		time.Sleep(largeInterval)
-		r.Publish(&room{n: largeList + 2}, nowhere)
+		r.Publish(&room{t: t, n: largeList + 2}, nowhere)
 		if !r.Has(largeList+2) || r.IsBehind(largeList+2) || !r.Next(largeList+2).IsZero() {
 			t.Error("the deferred list is not published")
 		}
@@ -55,7 +53,7 @@ func TestLargeRoomIsPublishedOncePerSecond(t *testing.T) {
 
 func TestSleepingRoomHoldsNoList(t *testing.T) {
 	var r Roster
-	two := &room{n: 2}
+	two := &room{t: t, n: 2}
 	r.Publish(two, nowhere)
 	r.Sleep(two)
 	if r.list.members != nil || len(r.Members()) != 2 {

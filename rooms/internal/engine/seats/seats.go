@@ -16,12 +16,13 @@ import (
 	"github.com/limpet-games/limpet/internal/base/sys/timer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/seating"
 	"github.com/limpet-games/limpet/wire"
 )
 
-// Room is what the reservations read of their room. An *actor.Room implements it.
+// Room is what the reservations read of their room.
 type Room interface {
-	Listing() actor.Listing
+	Listing() seating.Listing
 	Needs() actor.Needs
 	Member(rooms.MemberID) rooms.Member
 	Knows(wire.MemberID) bool

@@ -6,7 +6,7 @@ import (
 
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/base/peer"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/seating"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -35,7 +35,7 @@ func TestGroupSeatsAreForWhoJoinsByName(t *testing.T) {
 // pair is a room with two free seats.
 type pair struct{ Room }
 
-func (pair) Listing() actor.Listing   { return actor.Listing{Max: 2} }
+func (pair) Listing() seating.Listing { return seating.Listing{Max: 2} }
 func (pair) Knows(wire.MemberID) bool { return false }
 
 func TestReservedSeatIsOnlyForItsMember(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/sys/retry"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/game"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -47,7 +47,7 @@ const (
 func New(cfg Config) *Tracker {
 	v := &Tracker{cfg: cfg, open: map[string]*atomic.Bool{}}
 	for _, k := range cfg.Kinds {
-		if actor.Downgrades(*k) {
+		if game.Downgrades(*k) {
 			v.open[k.Name] = new(atomic.Bool)
 		}
 	}

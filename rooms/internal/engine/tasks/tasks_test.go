@@ -14,6 +14,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/sys/retry"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/part"
 	"github.com/limpet-games/limpet/rooms/internal/actor/task"
 	"github.com/limpet-games/limpet/rooms/internal/engine/reminder"
 	"github.com/limpet-games/limpet/rooms/internal/save/recentwrites"
@@ -42,7 +43,7 @@ func roomWithTask(t *testing.T, k *rooms.Kind, born wire.Incarnation) (*actor.Ro
 	t.Helper()
 	r, err := actor.New(actor.Config{Kind: k, Room: "tally/one", Incarnation: born, Epoch: 1}, time.Now())
 	if err == nil {
-		err = r.RunTask("report", nil)
+		err = rooms.RunTask(r.API(), "report", nil)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -102,7 +103,7 @@ func TestTasksOfOneFunctionAreBounded(t *testing.T) {
 
 // attempts collects the tasks that a room asks for.
 type attempts struct {
-	actor.Outside
+	part.Outside
 	list []task.Attempt
 }
 

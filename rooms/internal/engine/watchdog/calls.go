@@ -16,6 +16,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/isolate"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/call"
 )
 
 const (
@@ -52,8 +53,8 @@ const abandoned = 1<<64 - 1
 var clockBase = time.Now()
 
 var (
-	_ actor.Calls    = (*Calls)(nil)
-	_ actor.Observer = (*Calls)(nil)
+	_ call.Watcher  = (*Calls)(nil)
+	_ call.Observer = (*Calls)(nil)
 )
 
 // CountIn sets the counters of the room's kind. Call it before the first call.
@@ -82,7 +83,7 @@ func (c *Calls) Begin() {
 	}
 	c.count++
 	if c.slot != nil {
-		in, blamed := c.actor.Poisoned()
+		in, blamed := c.actor.Calls().Poisoned()
 		c.slot.Begin(c.count, isolate.Input{Member: uint64(in.Member), Instance: in.Instance, N: uint64(in.N)}, blamed)
 	}
 	c.enterCode()
@@ -137,18 +138,18 @@ func (c *Calls) EndStep() {
 }
 
 // Returned counts a handler's result.
-func (c *Calls) Returned(h actor.Handler, typ string, err error) {
+func (c *Calls) Returned(h call.Handler, typ string, err error) {
 	c.counts.returned(c.actor, h, typ, err)
 }
 
 // Serving attributes the step's events to a player.
-func (c *Calls) Serving(who actor.Player) { c.counts.serving = who }
+func (c *Calls) Serving(who call.Player) { c.counts.serving = who }
 
 // Receiving notes the sender of a message.
 func (c *Calls) Receiving(from string) { c.counts.sender = from }
 
 // Panicked counts a panic by its handler and its player, so that a rollout can tell a heckler from a bad build.
-func (c *Calls) Panicked(h actor.Handler, typ, player string) {
+func (c *Calls) Panicked(h call.Handler, typ, player string) {
 	c.counts.kind.counter(h, typ).Panicked(player)
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 )
 
@@ -55,7 +56,7 @@ func TestHangingCallsAreBounded(t *testing.T) {
 		}
 		all := make([]Calls, maxStuck+1)
 		for i := range all {
-			all[i].Watch(new(actor.Room), nil)
+			all[i].Watch(idleRoom(), nil)
 			all[i].Begin()
 			look(&all[i])
 		}
@@ -77,4 +78,17 @@ func TestHangingCallsAreBounded(t *testing.T) {
 			t.Error("the room that had to wait is not given up when there is a place")
 		}
 	})
+}
+
+// idleRoom returns a room whose handler has not been called.
+func idleRoom() *actor.Room {
+	k, err := rooms.Kind{Name: "tally", New: func() rooms.Handler { return rooms.Base{} }}.Checked()
+	if err != nil {
+		panic(err)
+	}
+	r, err := actor.New(actor.Config{Kind: &k, Room: "tally/one"}, time.Now())
+	if err != nil {
+		panic(err)
+	}
+	return r
 }

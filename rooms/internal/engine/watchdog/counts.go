@@ -10,12 +10,14 @@ import (
 	"github.com/limpet-games/limpet/internal/base/callstats"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/call"
+	"github.com/limpet-games/limpet/rooms/internal/actor/poison"
 	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 )
 
 var handlerNames = [...]string{
-	actor.OnInput: "input", actor.OnJoin: "join", actor.OnRequest: "request", actor.OnMessage: "message",
-	actor.OnCommand: "command", actor.OnConfigure: "configure", actor.OnTick: "tick",
+	call.OnInput: "input", call.OnJoin: "join", call.OnRequest: "request", call.OnMessage: "message",
+	call.OnCommand: "command", call.OnConfigure: "configure", call.OnTick: "tick",
 }
 
 // The names for time that cannot be attributed to one handler.
@@ -31,7 +33,7 @@ type Handlers struct {
 // NewHandlers returns the counters of a kind, which it adds to stats.
 func NewHandlers(stats *callstats.Stats, k *rooms.Kind) *Handlers {
 	all := &Handlers{timed: map[string]*callstats.Counter{}}
-	stats.Timer(callstats.Handler{Kind: k.Name, Name: handlerNames[actor.OnTick]})
+	stats.Timer(callstats.Handler{Kind: k.Name, Name: handlerNames[call.OnTick]})
 	for h, name := range handlerNames {
 		all.untyped[h], all.typed[h] = stats.Counter(callstats.Handler{Kind: k.Name, Name: name}), map[string]*callstats.Counter{}
 		for _, r := range k.Routes {
@@ -40,7 +42,7 @@ func NewHandlers(stats *callstats.Stats, k *rooms.Kind) *Handlers {
 			}
 		}
 	}
-	for _, name := range append(actor.CallNames(), otherMethods, tickOrState, inputOrRequest, handlerNames[actor.OnJoin]) {
+	for _, name := range append(poison.CallNames(), otherMethods, tickOrState, inputOrRequest, handlerNames[call.OnJoin]) {
 		all.timed[name] = stats.Timer(callstats.Handler{Kind: k.Name, Name: handlerName(name)})
 	}
 	return all
@@ -49,12 +51,12 @@ func NewHandlers(stats *callstats.Stats, k *rooms.Kind) *Handlers {
 // handlerName returns the name under which a method's time is counted.
 func handlerName(method string) string {
 	if method == "Receive" {
-		return handlerNames[actor.OnMessage]
+		return handlerNames[call.OnMessage]
 	}
 	return strings.ToLower(method)
 }
 
-func (k *Handlers) counter(h actor.Handler, typ string) *callstats.Counter {
+func (k *Handlers) counter(h call.Handler, typ string) *callstats.Counter {
 	if c := k.typed[h][typ]; c != nil {
 		return c
 	}
@@ -71,8 +73,8 @@ type handlerCounts struct {
 	samples atomic.Int32
 
 	// Of the current step.
-	serving actor.Player // the last one, or nil
-	sender  string       // of the last typed message
+	serving call.Player // the last one, or nil
+	sender  string      // of the last typed message
 }
 
 // player returns the key of the player to whom an event is attributed.
@@ -84,19 +86,19 @@ func (c *handlerCounts) player() string {
 }
 
 // source is like player, for a handler's result. For a message, the pair of rooms stands in for the player behind it.
-func (c *handlerCounts) source(a *actor.Room, h actor.Handler) string {
-	if h == actor.OnMessage {
-		return c.sender + a.Name()
+func (c *handlerCounts) source(a *actor.Room, h call.Handler) string {
+	if h == call.OnMessage {
+		return c.sender + a.API().Name()
 	}
 	return c.player()
 }
 
-func (c *handlerCounts) returned(a *actor.Room, h actor.Handler, typ string, err error) {
+func (c *handlerCounts) returned(a *actor.Room, h call.Handler, typ string, err error) {
 	counter := c.kind.counter(h, typ)
 	if c.samples.Load() > 0 {
 		c.attribute(counter)
 	}
-	if h == actor.OnTick {
+	if h == call.OnTick {
 		return
 	}
 	if counter != c.last {
@@ -104,11 +106,11 @@ func (c *handlerCounts) returned(a *actor.Room, h actor.Handler, typ string, err
 		c.last = counter
 	}
 	switch _, invalid := err.(route.Error); {
-	case err == nil && h == actor.OnInput:
+	case err == nil && h == call.OnInput:
 		c.worked++
 	case err == nil, isRefusal(err):
 		counter.Worked(1)
-	case invalid && h != actor.OnMessage: // a message comes from the game's own code
+	case invalid && h != call.OnMessage: // a message comes from the game's own code
 		counter.Invalid(c.player(), err.Error())
 	default:
 		counter.Failed(c.source(a, h), fmt.Sprint(err)) // unlike err.Error, it survives a panic
@@ -141,7 +143,7 @@ func (c *handlerCounts) attribute(to *callstats.Counter) {
 // it leaves them to returned, which knows the type. It returns the call's name.
 func (c *handlerCounts) ended(a *actor.Room, returned bool) (name string) {
 	name, reports := otherMethods, true
-	switch p, blamed := a.Poisoned(); {
+	switch p, blamed := a.Calls().Poisoned(); {
 	case !blamed: // such as State and Shared, or a Tick that hangs
 		if reports = false; !returned {
 			name = tickOrState
@@ -149,7 +151,7 @@ func (c *handlerCounts) ended(a *actor.Room, returned bool) (name string) {
 	case p.Call() != "":
 		name, reports = p.Call(), p.Call() == "Command" || p.Call() == "Receive"
 	case p.N == 0:
-		name, reports = handlerNames[actor.OnJoin], false
+		name, reports = handlerNames[call.OnJoin], false
 	default:
 		name = inputOrRequest
 	}

@@ -39,7 +39,7 @@ func (s *Stuck) Abandon(id wire.RoomID, c *Calls, readCPU func() *CPUReading) bo
 	if s.list == nil {
 		s.list = map[*Calls]stuckCall{}
 	}
-	call, _ := c.actor.Poisoned()
+	call, _ := c.actor.Calls().Poisoned()
 	s.list[c] = stuckCall{id, time.Now(), call.IsRetry()}
 	return true
 }

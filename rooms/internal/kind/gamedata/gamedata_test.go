@@ -30,27 +30,27 @@ func TestLossIsAnError(t *testing.T) {
 
 // allowed has the functions that may decode into a game's types or pass data to a route, and why each drops nothing.
 var allowed = map[string]string{
-	"gamedata.Decode":  "the one function",
-	"route.unmarshal":  "a part of a Source",
-	"actor.DecodeInto": "a Source",
-	"actor.NewDraft":   "an import fails on an unknown field",
+	"gamedata.Decode": "the one function",
+	"route.unmarshal": "a part of a Source",
+	"game.DecodeInto": "a Source",
+	"game.NewDraft":   "an import fails on an unknown field",
 
-	"actor.routeInput":    "screened by Room.checkFields",
-	"actor.onRequest":     "screened by Room.checkFields",
-	"actor.onCommand":     "screened by Room.checkFields",
-	"actor.applyCreation": "screened by Room.checkFields",
-	"actor.routeJoin":     "screened by Room.checkFields, ScreenMessage or Room.checkSeat",
-	"actor.onSpectate":    "it only checks the data, and keeps nothing",
-	"actor.onConfigure":   "screened by Host.checkSettings",
-	"actor.routeMessage":  "screened by ScreenMessage, or roomLookups.deliver",
-	"actor.routeReply":    "screened by Room.checkReply",
-	"admit.LookUp":        "screened by roomLookups.checkReply",
-	"host.call":           "an exception in live-changes.md",
+	"call.routeInput":   "screened by Caller.CheckFields",
+	"call.routeRequest": "screened by Caller.CheckFields",
+	"call.Command":      "screened by Caller.CheckFields",
+	"call.Create":       "screened by Caller.CheckFields",
+	"call.routeJoin":    "screened by Caller.CheckFields, ScreenMessage or travel.Part.CheckLead",
+	"call.Spectate":     "it only checks the data, and keeps nothing",
+	"call.Configure":    "screened by Host.checkSettings",
+	"call.routeMessage": "screened by ScreenMessage, or roomLookups.deliver",
+	"call.Reply":        "screened by retry.Part.CheckReply",
+	"admit.LookUp":      "screened by roomLookups.checkReply",
+	"host.call":         "an exception in live-changes.md",
 
-	"accounts.decode":   "no data of a game",
-	"builds.sync":       "no data of a game",
-	"engine.decodeCall": "no data of a game",
-	"deploycheck.call":  "no data of a game",
+	"accounts.decode":    "no data of a game",
+	"builds.sync":        "no data of a game",
+	"hostcall.Unmarshal": "no data of a game",
+	"deploycheck.call":   "no data of a game",
 }
 
 var decoders = regexp.MustCompile(`\.DecodeInto$|^route\.Screened$|(?i:form).*\.(Read|Restore|Import)$`)
@@ -70,8 +70,7 @@ func goesAround(pkg string, fn *ast.FuncDecl, n ast.Node) bool {
 	case strings.HasSuffix(name, ".Unmarshal"), strings.Contains(name, "NewDecoder("):
 		// The runtime knows a game's types only as type parameters and interfaces.
 		_, ownVariable := call.Args[len(call.Args)-1].(*ast.UnaryExpr)
-		ofRuntime := pkg == "actor" && name == "decMode.Unmarshal"
-		return fn.Type.TypeParams != nil || (!ownVariable && !ofRuntime)
+		return fn.Type.TypeParams != nil || !ownVariable
 	default:
 		return decoders.MatchString(name)
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/fxamacker/cbor/v2"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/journal"
 	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -150,7 +150,7 @@ func (e entry) decode(data []byte) (Copy, error) {
 // SavedAt returns the time of a room's last write.
 func SavedAt(c api.StoredCopy) (time.Time, error) {
 	if n := len(c.Journal.Entries); n > 0 {
-		last, err := actor.DecodeEntry(0, c.Journal.Entries[n-1])
+		last, err := journal.Decode(0, c.Journal.Entries[n-1])
 		return last.Now, err
 	}
 	_, state, err := snapshot.Decode(c.Data, c.Claim.Room.Kind(), 0)

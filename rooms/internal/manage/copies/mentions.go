@@ -23,7 +23,7 @@ func (d *Reader) mentions(id wire.RoomID, l snapshot.LoadResult, user string) (b
 	}
 	if len(entries) > 0 && (has(body) || slices.ContainsFunc(entries, has)) { // the journal may have removed the user
 		if a, err := d.Replay(id, l, nil); err == nil {
-			if replayed, _, err := a.Encode(); err == nil {
+			if replayed, _, err := a.Encoder().Encode(); err == nil {
 				body, entries = replayed, nil
 			}
 		}

@@ -13,6 +13,8 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/game"
+	"github.com/limpet-games/limpet/rooms/internal/actor/journal"
 	"github.com/limpet-games/limpet/rooms/internal/engine/quarantine"
 	"github.com/limpet-games/limpet/rooms/internal/save/codec"
 	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
@@ -68,7 +70,7 @@ var errNeverSaved = errors.New("room has not been saved yet")
 
 // Read returns the state of a stored room, and sets the time, the runtime and the losses of s.
 func (d *Reader) Read(k *rooms.Kind, l snapshot.LoadResult, s *api.Exported, o codec.ExportOptions) (any, error) {
-	lost := (*actor.Losses)(&s.Lost)
+	lost := (*game.Losses)(&s.Lost)
 	c, err := envelope.Open(k.Name, l.Data, l.Journal)
 	if err != nil {
 		return nil, err
@@ -78,14 +80,14 @@ func (d *Reader) Read(k *rooms.Kind, l snapshot.LoadResult, s *api.Exported, o c
 		if err != nil {
 			return nil, err
 		}
-		s.Saved, s.Runtime = a.Now(), a.ExportRuntime()
-		return a.Document(o)
+		s.Saved, s.Runtime = a.API().Now(), a.ExportRuntime()
+		return a.Calls().Document(o)
 	}
 	if l.Data == nil {
 		return nil, errNeverSaved
 	}
 	s.Saved = c.At.UTC()
-	draft, err := actor.ReadDraft(k, c.Body, c.StateVersion, lost)
+	draft, err := game.ReadDraft(k, c.Body, c.StateVersion, lost)
 	if err != nil {
 		return nil, err
 	}
@@ -94,7 +96,7 @@ func (d *Reader) Read(k *rooms.Kind, l snapshot.LoadResult, s *api.Exported, o c
 }
 
 // Replay restores a stored room for inspection.
-func (d *Reader) Replay(id wire.RoomID, l snapshot.LoadResult, lost *actor.Losses) (*actor.Room, error) {
+func (d *Reader) Replay(id wire.RoomID, l snapshot.LoadResult, lost *game.Losses) (*actor.Room, error) {
 	if o, archived := snapshot.ReadOrigin(l.Note); archived {
 		id = o.Room
 	} else if snapshot.IsAside(id) { // the alias of a copy
@@ -125,8 +127,8 @@ func (d *Reader) NewPace() *pace.Job {
 
 // LoadStored restores a stored room for inspection only. If trace is not nil, it is called for each journal entry.
 // If lost is not nil, it receives the stored data that this build has no place for.
-func LoadStored(kinds map[string]rooms.Kind, room wire.RoomID, l snapshot.LoadResult, lost *actor.Losses,
-	trace func(actor.Entry, *actor.Room)) (a *actor.Room, err error) {
+func LoadStored(kinds map[string]rooms.Kind, room wire.RoomID, l snapshot.LoadResult, lost *game.Losses,
+	trace func(journal.Entry, *actor.Room)) (a *actor.Room, err error) {
 	defer func() {
 		if v := recover(); v != nil {
 			err = fmt.Errorf("panic: %v", v)

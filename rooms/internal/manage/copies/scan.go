@@ -11,7 +11,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/internal/ops/query"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/game"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -71,7 +71,7 @@ func (d *Reader) Scan(ctx context.Context, o api.ScanOrder) (_ api.ScanPage, err
 }
 
 func (s *dataScan) bindFilter() error {
-	kindOf, err := actor.FieldKinds(s.kind)
+	kindOf, err := game.FieldKinds(s.kind)
 	if err != nil {
 		return err
 	}
@@ -129,7 +129,7 @@ func (s *dataScan) readSome(ctx context.Context, until time.Time) error {
 		s.pace.Rest(ctx)
 		s.page.Scanned++
 		switch found, ok, err := s.examine(id, l); {
-		case errors.Is(err, actor.ErrNoState):
+		case errors.Is(err, game.ErrNoState):
 			return badRequest("%v", err)
 		case errors.Is(err, errNeverSaved):
 		case err != nil:

@@ -10,6 +10,7 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/rehearsal"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/game"
 	"github.com/limpet-games/limpet/rooms/internal/kind/gamedata"
 	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
 	"github.com/limpet-games/limpet/rooms/internal/manage/declared"
@@ -180,25 +181,26 @@ func loadRoom(kinds map[string]rooms.Kind, shifts declared.Shifts, room wire.Roo
 	if err == nil && !served {
 		err = errors.New("its kind is not served by this program")
 	}
-	var lost actor.Losses
+	var lost game.Losses
 	if err == nil && (k.Durability != rooms.None() || l.Data != nil) {
 		var a *actor.Room
 		if a, err = copies.LoadStored(kinds, room, l, &lost, nil); err == nil {
-			if _, _, err = a.Encode(); err != nil {
+			if _, _, err = a.Encoder().Encode(); err != nil {
 				err = fmt.Errorf("its state cannot be saved again: %w", err)
 			}
 			if err == nil {
-				err = a.CheckOlder()
+				err = a.Game().CheckOlder()
 			}
-			lost.AddUndeliverable(a, kinds)
+			a.AddUnrouted(&lost)
+			a.Mail().AddUndeliverable(&lost, kinds)
 			if r.Version == k.StateVersion || l.Data == nil { // otherwise Upgrade has converted the values
-				for _, name := range shifts.FindIn(a.GameState()) {
+				for _, name := range shifts.FindIn(a.Game().State) {
 					(*gamedata.Loss)(&lost).Add("constant "+name, k.Obsolete)
 				}
 			}
-			if why := a.Diverged(); why != "" {
+			if why := a.Recovery().Diverged(); why != "" {
 				r.Warning = "its replay diverges " + why
-			} else if aliased := a.CheckAliases(); aliased != nil {
+			} else if aliased := a.Encoder().CheckAliases(); aliased != nil {
 				r.Warning = aliased.Error()
 			}
 		}

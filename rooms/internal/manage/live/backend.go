@@ -4,14 +4,14 @@ import (
 	"context"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/command"
 	"github.com/limpet-games/limpet/wire"
 )
 
 // This file passes the requests of the backend API to the engine.
 
-func commandOf(o api.CommandOrder) (actor.Command, error) {
-	c := actor.Command{Keyed: o.Keyed, Data: o.Data}
+func commandOf(o api.CommandOrder) (command.Command, error) {
+	c := command.Command{Keyed: o.Keyed, Data: o.Data}
 	if copy(c.ID[:], o.ID) != len(c.ID) {
 		return c, badRequest("command has no ID")
 	}

@@ -40,7 +40,7 @@ func (cs *Commands) closeAs(ctx context.Context, o api.RoomOrder, change string)
 	err := cs.do(ctx, o.Room, engine.Command{Once: true, Run: func(now time.Time, l engine.Loop) (engine.Await, error) {
 		l.Log().Info().Str("reason", o.Reason).Msg("operator closed the room")
 		l.Actor().CloseAs(now, o.Reason, change)
-		closedBy = l.Actor().ClosedBy()
+		closedBy = l.Actor().Ending().ClosedBy()
 		return engine.Closed(), nil
 	}})
 	if err != nil {

@@ -26,7 +26,7 @@ func (cs *Commands) Room(ctx context.Context, o api.RoomOrder) (api.RoomDetail, 
 	d, err := ask(ctx, cs, o.Room, func(now time.Time, l engine.Loop, d *api.RoomDetail) (engine.Await, error) {
 		a := l.Actor()
 		listing := a.Listing()
-		r, listed = l.Instance, engine.Listed{Labels: listing.Labels, Members: listing.Members, Connected: a.Connected(), Open: listing.Open}
+		r, listed = l.Instance, engine.Listed{Labels: listing.Labels, Members: listing.Members, Connected: a.Roster().Connected(), Open: listing.Open}
 		describe(now, a, d)
 		return engine.Await{}, nil
 	})
@@ -47,18 +47,18 @@ func (cs *Commands) Room(ctx context.Context, o api.RoomOrder) (api.RoomDetail, 
 
 // describe sets the parts of a description that a room does not publish.
 func describe(now time.Time, a *actor.Room, d *api.RoomDetail) {
-	members := a.MemberInfos(maxMembersListed)
+	members := a.Roster().Infos(maxMembersListed)
 	d.Roll = make([]api.MemberInfo, len(members))
 	for i, m := range members {
 		d.Roll[i] = api.MemberInfo(m)
 	}
-	backlogs := a.Backlogs()
+	backlogs := a.Mail().Backlogs()
 	for _, b := range backlogs[:min(len(backlogs), maxBacklogsListed)] {
 		d.Backlogs = append(d.Backlogs, api.Backlog{
 			Room: b.Room, Pending: b.Pending, Deferred: b.Deferred, Stalled: a.Clock(now).Sub(b.Since).Seconds(), Why: b.Why,
 		})
 	}
-	for n, m := range a.MessageHistory {
+	for n, m := range a.Mail().History {
 		d.Messages = append(d.Messages, api.MessageStep{N: n, Step: m.Step.String(), Room: m.Peer, Type: m.Type()})
 	}
 	failed := failedCalls(a)
@@ -69,7 +69,7 @@ func describe(now time.Time, a *actor.Room, d *api.RoomDetail) {
 func (cs *Commands) ShownState(ctx context.Context, o api.RoomOrder) (api.ShownState, error) {
 	return ask(ctx, cs, o.Room, func(now time.Time, l engine.Loop, shown *api.ShownState) (engine.Await, error) {
 		a := l.Actor()
-		if a.Journaled() && !l.Kind().Durability.Degrades() && !cs.cfg.Engine.Health.Lease.Granted() {
+		if a.Commit().Journaling() && !l.Kind().Durability.Degrades() && !cs.cfg.Engine.Health.Lease.Granted() {
 			return engine.Await{}, engine.ErrWaitsForStore // another host may have the room by now
 		}
 		state, err := a.SharedState(now, wire.MemberID(o.Member))
@@ -81,11 +81,11 @@ func (cs *Commands) ShownState(ctx context.Context, o api.RoomOrder) (api.ShownS
 		}
 		*shown = api.ShownState{State: state, Sent: l.Sent(), Epoch: l.Claim().Epoch}
 		if shown.Sent > 0 {
-			share := min(1, float64(a.SyncStats().Bytes)/float64(shown.Sent))
-			for _, f := range a.Weights() {
+			share := min(1, float64(a.Sync().Stats().Bytes)/float64(shown.Sent))
+			for _, f := range a.Sync().Weights() {
 				shown.Fields = append(shown.Fields, api.FieldShare{Field: f.Field, Share: f.Share * share})
 			}
 		}
-		return engine.Journaled(a.Depends()), nil
+		return engine.Journaled(a.Commit().Depends()), nil
 	})
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/game"
 	"github.com/limpet-games/limpet/rooms/internal/engine"
 	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
 	"github.com/limpet-games/limpet/rooms/internal/manage/stored"
@@ -46,15 +46,15 @@ func (cs *Commands) readLive(ctx context.Context, e *api.Exported, form codec.Ex
 	var runtime []byte
 	read := func(_ time.Time, l engine.Loop) (_ engine.Await, err error) {
 		a := l.Actor()
-		state, err = a.Document(form)
+		state, err = a.Calls().Document(form)
 		switch err = errors.Join(err, a.Failure()); {
-		case errors.Is(err, actor.ErrNoState):
+		case errors.Is(err, game.ErrNoState):
 			return engine.Await{}, reason.Refuse(reason.NoState)
 		case err != nil:
 			return engine.Await{}, badRequest("%s", copies.Brief(err))
 		}
 		runtime = a.ExportRuntime()
-		return engine.Journaled(a.Depends()), nil
+		return engine.Journaled(a.Commit().Depends()), nil
 	}
 	notBefore := cs.notBefore(wire.RoomID(e.Room))
 	if err := cs.do(ctx, e.Room, engine.Command{Run: read, Timeout: cs.conversionTimeout(e.Room)}); err != nil {

@@ -51,7 +51,7 @@ func (cs *Commands) onFailedCalls(ctx context.Context, o api.CallsOrder, act fun
 // failedCalls lists a room's failed calls, oldest first. The result is not nil.
 func failedCalls(a *actor.Room) []api.FailedCall {
 	list := []api.FailedCall{}
-	if s := a.FailedCalls(); s != nil {
+	if s := a.Retry().Calls(); s != nil {
 		for _, x := range s.Calls {
 			list = append(list, api.FailedCall{ID: x.ID, Method: x.Method, Name: x.Name, Failures: x.Failures,
 				Since: time.Unix(0, x.Since).UTC(), Retry: s.DueAt(x).UTC(), Unreadable: x.Unreadable, Outcome: x.Outcome})

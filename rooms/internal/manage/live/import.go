@@ -64,7 +64,7 @@ func (cs *Commands) Import(ctx context.Context, o api.ImportOrder) (api.Imported
 }
 
 func awaitSave(_ time.Time, l engine.Loop) (engine.Await, error) {
-	return engine.Durable(l.Actor().AdminSave()), nil
+	return engine.Durable(l.Actor().Commit().Unjournaled()), nil
 }
 
 // withdraw keeps an import from taking effect after an error, unless it is too late. It returns the error for the operator,
@@ -119,7 +119,7 @@ func (c *stateImport) compare(l engine.Loop) error {
 	if _, _, ended := a.Ended(); ended {
 		return reason.Refuse(reason.RoomClosed)
 	}
-	old, err := a.Document(c.Form)
+	old, err := a.Calls().Document(c.Form)
 	if err = cmp.Or(err, a.Failure()); err != nil {
 		return badRequest("%s", copies.Brief(err))
 	}
@@ -160,7 +160,7 @@ func (c *stateImport) Encode(l engine.Loop, old []byte, version uint32) []byte {
 
 // encodeDraft returns the body of a checkpoint with the new state, if the store would take that.
 func (c *stateImport) encodeDraft(l engine.Loop, now time.Time, version uint32) ([]byte, error) {
-	body, cut, err := c.Draft.Encode(l.Actor())
+	body, cut, err := l.Actor().Encoder().EncodeDraft(c.Draft)
 	if err != nil {
 		return nil, err
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/member"
 	"github.com/limpet-games/limpet/rooms/internal/engine"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -27,7 +27,7 @@ var errInTransit = &wire.Error{Code: wire.CodeBusy, RetryMS: 200, Text: "the pla
 func (cs *Commands) Kick(ctx context.Context, o api.RoomOrder) error {
 	return cs.do(ctx, o.Room, engine.Command{Run: func(now time.Time, l engine.Loop) (engine.Await, error) {
 		member := wire.MemberID(o.Member)
-		if l.Actor().InTransit(member) {
+		if l.Actor().Roster().InTransit(member) {
 			return engine.Await{}, errInTransit
 		}
 		kept, ok := l.Actor().AdminKick(now, member, o.Reason)
@@ -98,7 +98,7 @@ func endedWithout(r engine.Instance, users map[string]string) bool {
 		return false
 	}
 	last := r.Members()
-	return engine.MembersAreCurrent(last) && !slices.ContainsFunc(last, func(p actor.MemberStatus) bool {
+	return engine.MembersAreCurrent(last) && !slices.ContainsFunc(last, func(p member.Status) bool {
 		_, named := users[p.User()]
 		return named
 	})
@@ -114,15 +114,15 @@ type expulsion struct {
 
 func (x *expulsion) run(now time.Time, l engine.Loop) (awaits engine.Await, _ error) {
 	a := l.Actor()
-	for _, m := range a.MemberInfos(math.MaxInt) {
+	for _, m := range a.Roster().Infos(math.MaxInt) {
 		reason, named := x.reasonFor(m.User)
 		if !named {
-			reason, named = x.reasonFor(a.LastAddress(m.ID))
+			reason, named = x.reasonFor(a.Roster().LastAddress(m.ID))
 		}
 		if !named {
 			continue
 		}
-		inTransit := a.InTransit(m.ID)
+		inTransit := a.Roster().InTransit(m.ID)
 		kept, ok := a.AdminKick(now, m.ID, reason)
 		if inTransit {
 			x.inTransit = true

@@ -96,7 +96,7 @@ func awaitListings(ctx context.Context, all []engine.Instance) {
 	ctx, cancel := context.WithTimeout(ctx, firstListingTimeout)
 	defer cancel()
 	read := engine.Command{Run: func(_ time.Time, l engine.Loop) (engine.Await, error) {
-		return engine.Journaled(l.Actor().Depends()), nil
+		return engine.Journaled(l.Actor().Commit().Depends()), nil
 	}}
 	var waiting sync.WaitGroup
 	for _, r := range all {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/sys/version"
 	"github.com/limpet-games/limpet/internal/ops/query"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/member"
 	"github.com/limpet-games/limpet/rooms/internal/engine"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -74,5 +74,5 @@ func inMS(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 type users engine.Instance
 
 func (u users) HasUser(match func(user string) bool) bool {
-	return slices.ContainsFunc(engine.Instance(u).Members(), func(p actor.MemberStatus) bool { return match(p.User()) })
+	return slices.ContainsFunc(engine.Instance(u).Members(), func(p member.Status) bool { return match(p.User()) })
 }

@@ -60,8 +60,8 @@ func NewTroubles(reg prometheus.Registerer) *Troubles {
 // Note records the state of a room after a step.
 func (t *Troubles) Note(l engine.Loop) {
 	id, a := l.ID(), l.Actor()
-	calls := a.FailedCalls()
-	name, spins := a.SpinningTimer()
+	calls := a.Retry().Calls()
+	name, spins := a.Timers().Spinning()
 	if calls == nil && !spins && !t.any.Load() {
 		return
 	}

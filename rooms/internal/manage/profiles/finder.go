@@ -21,7 +21,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/userroom"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/game"
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
 	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
 	"github.com/limpet-games/limpet/snapshot"
@@ -264,9 +264,9 @@ func (s *search) stateOf(room wire.RoomID, l snapshot.LoadResult) (state any, er
 	}
 	kind := s.reader.Kinds[room.Kind()]
 	if s.types[kind.Name] == nil {
-		s.types[kind.Name], err = actor.FieldKinds(&kind)
+		s.types[kind.Name], err = game.FieldKinds(&kind)
 	}
-	if errors.Is(err, actor.ErrNoState) {
+	if errors.Is(err, game.ErrNoState) {
 		return nil, nil
 	} else if err != nil {
 		return nil, err

@@ -7,7 +7,8 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
+	"github.com/limpet-games/limpet/rooms/internal/actor/journal"
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
@@ -121,7 +122,7 @@ func (s *Rooms) reopened(ctx context.Context, from snapshot.Origin, state []byte
 	}
 	at, body, err := envelope.OpenState(state)
 	if err == nil {
-		body, err = actor.Reopen(body, outcomes, at)
+		body, err = checkpoint.Reopen(body, outcomes, at)
 	}
 	return envelope.SealState(nil, at, body), err
 }
@@ -132,11 +133,11 @@ func folded(c copies.Copy) (api.StoredCopy, error) {
 	if err != nil {
 		return c.StoredCopy, err
 	}
-	body, version, rest := actor.Fold(last.Body, last.StateVersion, last.Journal.Entries)
+	body, version, rest := journal.Fold(last.Body, last.StateVersion, last.Journal.Entries)
 	if len(rest) > 0 {
 		return c.StoredCopy, nil
 	}
-	if _, err := actor.Reopen(body, nil, time.Time{}); err != nil { // before anything is written
+	if _, err := checkpoint.Reopen(body, nil, time.Time{}); err != nil { // before anything is written
 		return c.StoredCopy, err
 	}
 	return copies.Encode(c.Claim, version, c.AsOf(), body)

@@ -9,7 +9,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/internal/base/state/document"
 	"github.com/limpet-games/limpet/internal/ops/api"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/game"
 	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
 	"github.com/limpet-games/limpet/rooms/internal/save/codec"
 	"github.com/limpet-games/limpet/snapshot"
@@ -39,7 +39,7 @@ func (s *Rooms) ExportWith(ctx context.Context, o api.ExportOrder, live ReadLive
 		}
 	}
 	if o.WithOrder {
-		if e.Order, err = actor.FieldOrder(k); err != nil {
+		if e.Order, err = game.FieldOrder(k); err != nil {
 			return e, badRequest("%s", copies.Brief(err))
 		}
 	}

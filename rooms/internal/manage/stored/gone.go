@@ -7,7 +7,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
+	"github.com/limpet-games/limpet/rooms/internal/actor/journal"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/rooms/internal/mail/courier"
 	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
@@ -119,11 +120,11 @@ func (g *GoneCheck) load(ctx context.Context, id wire.RoomID) (l snapshot.LoadRe
 // for. An archive that this build cannot read holds up nobody.
 func hasAccepted(archive snapshot.LoadResult, p *mail.Packet) bool {
 	c, err := envelope.Open(p.To.Room.Kind(), archive.Data, archive.Journal)
-	if err == nil && c.Body != nil && actor.LastAccepted(c.Body, p.From) >= max(p.Last, 1) {
+	if err == nil && c.Body != nil && checkpoint.LastAccepted(c.Body, p.From) >= max(p.Last, 1) {
 		return true
 	}
 	return slices.ContainsFunc(archive.Journal.Entries, func(entry []byte) bool {
-		e, err := actor.DecodeEntry(0, entry)
+		e, err := journal.Decode(0, entry)
 		return err == nil && e.Message != nil && e.Message.Kind == mail.Received && e.Message.Peer == p.From && e.Message.N >= p.Last
 	})
 }

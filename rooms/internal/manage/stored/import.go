@@ -9,7 +9,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/state/document"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/game"
 	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
 	"github.com/limpet-games/limpet/rooms/internal/save/batch"
 	"github.com/limpet-games/limpet/rooms/internal/save/codec"
@@ -25,7 +25,7 @@ type Import struct {
 
 	// CompareWith sets these.
 	Result api.Imported
-	Draft  *actor.Draft
+	Draft  *game.Draft
 	edit   document.Edit // from the room's whole state to the draft
 
 	// Kept is set by Keep. Whoever learns the outcome confirms or withdraws it.
@@ -76,7 +76,7 @@ func (c *Import) CompareWith(k *rooms.Kind, old any) error {
 	}
 	next, err := c.field.With(old, value)
 	if err == nil {
-		c.Draft, err = actor.NewDraft(k, next)
+		c.Draft, err = game.NewDraft(k, next)
 	}
 	if err == nil {
 		next, err = c.Draft.Document(c.Form)

@@ -63,8 +63,8 @@ func (s *Rooms) repaired(k *rooms.Kind, l snapshot.LoadResult, c *Import) (req s
 		if failed != nil {
 			return req, failed
 		}
-		at = a.Now()
-		body, _, err = a.Encode()
+		at = a.API().Now()
+		body, _, err = a.Encoder().Encode()
 	}
 	if err == nil {
 		body, err = c.Draft.Into(body)

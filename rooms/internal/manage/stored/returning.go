@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
+	"github.com/limpet-games/limpet/rooms/internal/actor/journal"
 	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/wire"
@@ -23,16 +25,16 @@ func (s *Rooms) prepareUnarchived(ctx context.Context, c snapshot.Claim, state [
 		hasWork := content.Unfinished || content.Exchanges || !content.Alarm.IsZero()
 		idle = err == nil && !hasWork && len(j.Entries) == 0
 		// Delayed copies of the messages that have failed in the meantime must not be accepted.
-		last, _, rest := actor.Fold(body, 0, j.Entries)
+		last, _, rest := journal.Fold(body, 0, j.Entries)
 		raise := func(b []byte) (_ []byte, err error) {
 			if len(rest) == 0 && bytes.Equal(b, last) { // a replay needs the deferred messages
-				if b, err = actor.FailDeferred(b); err != nil {
+				if b, err = checkpoint.FailDeferred(b); err != nil {
 					return nil, err
 				}
 			}
-			return actor.RaiseMessageFloor(b, s.cfg.Host.Now().Add(unarchivedDelay))
+			return checkpoint.RaiseMessageFloor(b, s.cfg.Host.Now().Add(unarchivedDelay))
 		}
-		if raised, entries, err := actor.Amend(body, j.Entries, raise); err == nil {
+		if raised, entries, err := journal.Amend(body, j.Entries, raise); err == nil {
 			state, j.Entries = envelope.SealState(nil, at, raised), entries
 		}
 	}
@@ -46,11 +48,11 @@ func (s *Rooms) prepareUnarchived(ctx context.Context, c snapshot.Claim, state [
 // build cannot read stays as it is, because it may be another build's.
 func settleCopy(from wire.Incarnation, state []byte, j snapshot.Journal) ([]byte, snapshot.Journal) {
 	if len(j.Entries) > 0 {
-		if entries, err := actor.SettleJournal(j.Entries, from); err == nil {
+		if entries, err := journal.Settle(j.Entries, from); err == nil {
 			j.Entries = entries
 		}
 	} else if at, body, err := envelope.OpenState(state); err == nil {
-		if body, err = actor.SettleCheckpoint(body, from); err == nil {
+		if body, err = checkpoint.Settle(body, from); err == nil {
 			state = envelope.SealState(nil, at, body)
 		}
 	}

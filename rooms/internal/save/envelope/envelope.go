@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/limpet-games/limpet/rooms/internal/actor"
+	"github.com/limpet-games/limpet/rooms/internal/actor/journal"
 	"github.com/limpet-games/limpet/snapshot"
 )
 
@@ -51,14 +51,14 @@ func openState(state []byte, j snapshot.Journal) (c Checkpoint, err error) {
 	if c.At, c.Body, err = OpenState(state); err != nil {
 		return Checkpoint{}, err
 	}
-	body, covered, err := actor.ApplyDeltas(c.Body, j.Base, j.Entries)
+	body, covered, err := journal.ApplyDeltas(c.Body, j.Base, j.Entries)
 	if err != nil {
 		return Checkpoint{}, &snapshot.Damage{Entry: covered + 1, Err: fmt.Errorf("%w: %w", snapshot.ErrDamaged, err)}
 	}
 	c.Body, c.Journal = body, j.After(covered)
 	if n := len(j.Entries); n > 0 {
 		// A replay reports an entry that cannot be decoded.
-		if last, err := actor.DecodeEntry(0, j.Entries[n-1]); err == nil && last.Now.After(c.At) {
+		if last, err := journal.Decode(0, j.Entries[n-1]); err == nil && last.Now.After(c.At) {
 			c.At = last.Now.Truncate(time.Millisecond)
 		}
 	}

@@ -1,0 +1,114 @@
+package actor
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"time"
+	"unsafe"
+
+	"github.com/limpet-games/limpet/internal/base/reason"
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/member"
+	"github.com/limpet-games/limpet/rooms/internal/actor/messaging"
+	"github.com/limpet-games/limpet/rooms/internal/actor/seating"
+	"github.com/limpet-games/limpet/rooms/internal/actor/stream"
+	"github.com/limpet-games/limpet/rooms/internal/actor/timer"
+	"github.com/limpet-games/limpet/rooms/internal/kind/route"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// handlerRoom is the rooms.Room that the handler gets. The functions of package rooms, such as rooms.Send, find their further
+// methods on it. What one part does alone is that part's method.
+type handlerRoom struct {
+	member.API       // Members, Member, Len, All, AllBut and Only
+	*timer.Set       // SetTimer, StopTimer and SetAlarm
+	*seating.Seating // the labels, the lock, the privacy and the number of seats
+
+	r         *Room
+	lagWarned bool
+}
+
+var _ rooms.Room = (*handlerRoom)(nil)
+
+func (h *handlerRoom) Kind() string      { return h.r.env.Room.Kind() }
+func (h *handlerRoom) Name() string      { return h.r.env.Room.Name() }
+func (h *handlerRoom) Now() time.Time    { return h.r.calls.Now() }
+func (h *handlerRoom) Rand() *rand.Rand  { return h.r.env.Rand }
+func (h *handlerRoom) Log() *slog.Logger { return h.r.env.Log }
+func (h *handlerRoom) Durable(f func())  { h.r.barriers.Add(f) }
+func (h *handlerRoom) Ending() bool      { return h.r.env.Closed() }
+
+// MarkRow implements rooms.Changed and rooms.ChangedAt for one row.
+func (h *handlerRoom) MarkRow(rows unsafe.Pointer, number uint64, text string) {
+	h.r.env.Share.MarkRow(rows, number, text)
+}
+
+// MarkRows implements rooms.Changed and rooms.ChangedAt for all rows.
+func (h *handlerRoom) MarkRows(rows unsafe.Pointer) { h.r.env.Share.MarkRows(rows) }
+
+// RunTask implements rooms.RunTask.
+func (h *handlerRoom) RunTask(name string, payload []byte) error {
+	return h.r.tasks.run(&h.r.env, name, payload)
+}
+
+// StartReading implements route.Reader.
+func (h *handlerRoom) StartReading(read route.Reading) {
+	if !h.r.env.Replaying {
+		h.r.ownAdmitting().reading = read
+	}
+}
+
+// Transfer implements rooms.Transfer.
+func (h *handlerRoom) Transfer(to rooms.To, who []rooms.Member) error {
+	return h.r.ownTravel().Transfer(to, who)
+}
+
+// StartLead is for tests; see travel.Part.StartLead.
+func (h *handlerRoom) StartLead(to rooms.To, who []rooms.Member) (string, error) {
+	return h.r.ownTravel().StartLead(to, who)
+}
+
+// SendMessage implements rooms.Send.
+func (h *handlerRoom) SendMessage(to string, data []byte) error {
+	err := messaging.CheckMessage(h.r.calls, to, data)
+	if err == nil {
+		err = h.r.ownMail().SendMessage(wire.RoomID(to), data)
+	}
+	if err == nil {
+		return nil
+	}
+	if !errors.Is(err, rooms.ErrOutboxFull) && !h.r.env.ReadOnly {
+		h.Log().Error(reason.LogMessageNotSent, slog.String("to", stream.Reason(to)), slog.Any("error", err))
+	}
+	return fmt.Errorf("send to %.200s: %w", to, err)
+}
+
+// Defer implements rooms.Defer.
+func (h *handlerRoom) Defer() rooms.ResponseID {
+	if h.r.calls.DeferLookup() {
+		return "-" // nothing waits for this ID
+	}
+	return h.r.ownMail().Defer()
+}
+
+// Respond implements rooms.Respond.
+func (h *handlerRoom) Respond(id rooms.ResponseID, data []byte, failure error) error {
+	if err := h.r.calls.CheckLasting(); err != nil {
+		return fmt.Errorf("respond: %w", err)
+	}
+	if len(data) > rooms.MaxMessageBytes {
+		h.Log().Error("deferred response exceeds the size limit", "bytes", len(data), "limit", rooms.MaxMessageBytes)
+		return h.FailResponse(id, fmt.Errorf("the response has %d bytes; the limit is %d", len(data), rooms.MaxMessageBytes))
+	}
+	return h.r.mail.Respond(id, data, failure)
+}
+
+// IsRequest tells rooms.Respond whether a deferred response goes to a player.
+func (h *handlerRoom) IsRequest(id rooms.ResponseID) bool { return h.r.mail.IsRequest(id) }
+
+// FailResponse implements rooms.Respond for a response that cannot be sent, and returns its error.
+func (h *handlerRoom) FailResponse(id rooms.ResponseID, cause error) error {
+	return h.r.mail.FailResponse(id, cause)
+}

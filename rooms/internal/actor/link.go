@@ -1,0 +1,86 @@
+package actor
+
+import (
+	"time"
+
+	"github.com/limpet-games/limpet/internal/base/peer"
+	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/admit"
+	"github.com/limpet-games/limpet/rooms/internal/actor/backlog"
+	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
+	"github.com/limpet-games/limpet/rooms/internal/actor/member"
+	"github.com/limpet-games/limpet/rooms/internal/actor/part"
+	"github.com/limpet-games/limpet/wire"
+)
+
+// link is a room as its parts see it. Each part declares an interface with the few of these methods that it needs.
+type link struct{ r *Room }
+
+// For package outage.
+
+func (l link) Handle(now time.Time, in *backlog.Input) { l.r.handleInput(now, in) }
+func (l link) Drop(ms []*member.Member)                { l.r.drop(ms) }
+func (l link) RunTick(recorded bool)                   { l.r.runNextTick(recorded) }
+func (l link) Due() time.Time                          { return l.r.due() }
+func (l link) Fire()                                   { l.r.runTimers() }
+
+// For package travel.
+
+func (l link) Remove(m *member.Member)            { l.r.remove(m) }
+func (l link) SetAway(m *member.Member)           { l.r.setAway(m) }
+func (l link) Kick(m rooms.Member, reason string) { l.r.api.Kick(m, reason) }
+func (l link) SendHeld()                          { l.r.sendHeld() }
+
+// For package retry.
+
+func (l link) SendMessage(to string, data []byte) error { return l.r.api.SendMessage(to, data) }
+func (l link) Number() uint64                           { return l.r.ownMail().Box().Number() }
+
+// For package command.
+
+func (l link) CreatedByPlayer(id wire.MemberID, settings []byte) {
+	l.r.seating.SetCreator(id, settings)
+}
+func (l link) CreatedByTransfer(request wire.Instance) { l.r.ownTravel().CreatedBy(request) }
+
+// For package admit.
+
+func (l link) Retry(p Port, a peer.Attach, v *admit.Verdict) { l.r.attach(p, a, v) }
+func (l link) Dismiss(p Port, a peer.Attach, e *wire.Error)  { l.r.refuseNew(p, a, e) }
+
+// For package record.
+
+func (l link) EachPart(f func(part.Part)) { l.r.eachPart(nil, f) }
+func (l link) Queued() ([]checkpoint.Receipt, int) {
+	return l.r.commands.Receipts(), l.r.barriers.Len()
+}
+
+func (l link) Fill(b *checkpoint.Body) {
+	r, e := l.r, &l.r.env
+	*b = checkpoint.Body{Format: checkpoint.BaseFormat, Epoch: e.Epoch, Seq: e.Seq, Spare: b.Spare, Rand: b.Rand}
+	b.Rand, _ = e.Source.AppendBinary(b.Rand) // never fails
+	r.ending.Save(b)
+	r.seating.Save(b)
+	r.calls.Save(b)
+	e.SaveLive(b)
+	r.members.Save(b)
+	r.eachPart(nil, func(p part.Part) { p.Save(b) })
+}
+
+// For package member.
+
+func (l link) SentTime(m *member.Member) time.Time { return l.r.outage.SentTime(m) }
+
+func (l link) Lag(m *member.Member) (rtt, rewind time.Duration) {
+	r := l.r
+	if r.lag != nil {
+		return r.lag.RTT(m.WireID), r.lag.Rewind(m)
+	}
+	if !r.api.lagWarned {
+		r.api.lagWarned = true
+		r.env.Log.Warn("rooms.RTT and rooms.ViewTime have no effect: set Kind.MaxRewind")
+	}
+	return 0, 0
+}
+
+func (l link) Now() time.Time { return l.r.calls.Now() }
