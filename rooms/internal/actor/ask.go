@@ -34,7 +34,7 @@ import (
 func (r *Room) API() rooms.Room { return &r.api }
 
 // Calls returns what calls the handler, and knows why that has failed.
-func (r *Room) Calls() *call.Caller { return r.calls }
+func (r *Room) Calls() *call.Caller { return &r.calls }
 
 // Game returns the handler and its state.
 func (r *Room) Game() *game.Game { return &r.calls.Game }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/barrier"
 	"github.com/limpet-games/limpet/rooms/internal/actor/member"
 	"github.com/limpet-games/limpet/rooms/internal/actor/messaging"
 	"github.com/limpet-games/limpet/rooms/internal/actor/seating"
@@ -26,8 +27,7 @@ type handlerRoom struct {
 	*timer.Set       // SetTimer, StopTimer and SetAlarm
 	*seating.Seating // the labels, the lock, the privacy and the number of seats
 
-	r         *Room
-	lagWarned bool
+	r *Room
 }
 
 var _ rooms.Room = (*handlerRoom)(nil)
@@ -37,8 +37,14 @@ func (h *handlerRoom) Name() string      { return h.r.env.Room.Name() }
 func (h *handlerRoom) Now() time.Time    { return h.r.calls.Now() }
 func (h *handlerRoom) Rand() *rand.Rand  { return h.r.env.Rand }
 func (h *handlerRoom) Log() *slog.Logger { return h.r.env.Log }
-func (h *handlerRoom) Durable(f func())  { h.r.barriers.Add(f) }
 func (h *handlerRoom) Ending() bool      { return h.r.env.Closed() }
+
+func (h *handlerRoom) Durable(f func()) {
+	if h.r.barriers == nil {
+		h.r.barriers = barrier.NewQueue(&h.r.env, &h.r.calls)
+	}
+	h.r.barriers.Add(f)
+}
 
 // MarkRow implements rooms.Changed and rooms.ChangedAt for one row.
 func (h *handlerRoom) MarkRow(rows unsafe.Pointer, number uint64, text string) {
@@ -72,7 +78,7 @@ func (h *handlerRoom) StartLead(to rooms.To, who []rooms.Member) (string, error)
 
 // SendMessage implements rooms.Send.
 func (h *handlerRoom) SendMessage(to string, data []byte) error {
-	err := messaging.CheckMessage(h.r.calls, to, data)
+	err := messaging.CheckMessage(&h.r.calls, to, data)
 	if err == nil {
 		err = h.r.ownMail().SendMessage(wire.RoomID(to), data)
 	}

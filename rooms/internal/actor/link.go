@@ -76,8 +76,8 @@ func (l link) Lag(m *member.Member) (rtt, rewind time.Duration) {
 	if r.lag != nil {
 		return r.lag.RTT(m.WireID), r.lag.Rewind(m)
 	}
-	if !r.api.lagWarned {
-		r.api.lagWarned = true
+	if !r.lagWarned {
+		r.lagWarned = true
 		r.env.Log.Warn("rooms.RTT and rooms.ViewTime have no effect: set Kind.MaxRewind")
 	}
 	return 0, 0

@@ -2,7 +2,6 @@ package actor
 
 import (
 	"github.com/limpet-games/limpet/rooms/internal/actor/admit"
-	"github.com/limpet-games/limpet/rooms/internal/actor/barrier"
 	"github.com/limpet-games/limpet/rooms/internal/actor/call"
 	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
 	"github.com/limpet-games/limpet/rooms/internal/actor/command"
@@ -88,13 +87,12 @@ func (r *Room) openParts(cfg *Config) (err error) {
 
 	r.seating = seating.New(e, members)
 	r.ending = ending.New(e)
-	r.barriers = barrier.NewQueue(e, r.calls)
-	r.encoder = record.NewEncoder(e, r.calls, members, &r.ending, link{r})
-	r.retry = retry.New(e, r.calls, &r.ending, link{r})
-	r.timers = timer.NewSet(e, r.calls, &r.retry)
-	r.outage = outage.NewPart(e, r.calls, members, &r.timers, link{r})
+	r.encoder = record.NewEncoder(e, &r.calls, members, &r.ending, link{r})
+	r.retry = retry.New(e, &r.calls, &r.ending, link{r})
+	r.timers = timer.NewSet(e, &r.calls, &r.retry)
+	r.outage = outage.NewPart(e, &r.calls, members, &r.timers, link{r})
 	r.lifetime = lifetime.New(e, members)
-	r.commands = command.New(e, r.calls, &r.ending, &r.lifetime)
+	r.commands = command.New(e, &r.calls, &r.ending, &r.lifetime)
 	r.responses = request.New(e, members)
 
 	if e.Kind.MaxRewind > 0 {
@@ -107,7 +105,7 @@ func (r *Room) openParts(cfg *Config) (err error) {
 		r.spectating = newSpectating(e, members, &r.ending)
 	}
 	if e.Share != nil {
-		r.sharing = newSharing(e, r.calls, members, &r.lifetime, &r.encoder)
+		r.sharing = newSharing(e, &r.calls, members, &r.lifetime, &r.encoder)
 	}
 	return nil
 }
@@ -116,7 +114,7 @@ func (r *Room) openParts(cfg *Config) (err error) {
 
 func (r *Room) ownMail() *messaging.Part {
 	if r.mail == nil {
-		r.mail = messaging.New(&r.env, r.calls, &r.members, messaging.Config{
+		r.mail = messaging.New(&r.env, &r.calls, &r.members, messaging.Config{
 			Offers: func() messaging.Offers { return r.ownTravel() }, Retry: &r.retry, Responses: &r.responses,
 			Ending: &r.ending, Lifetime: &r.lifetime, Users: &r.seating, AwaitsMessage: r.awaitsMessage,
 		})
@@ -126,10 +124,14 @@ func (r *Room) ownMail() *messaging.Part {
 
 func (r *Room) ownTravel() *travel.Part {
 	if r.travel == nil {
-		r.travel = travel.New(&r.env, r.calls, &r.members, travel.Config{
+		cfg := travel.Config{
 			Room: link{r}, Seating: &r.seating, Responses: &r.responses, Retry: &r.retry, Receipts: &r.commands,
 			Messages: r.ownMail, Admissions: func() *admit.Queue { return r.ownAdmitting().queue },
-		})
+		}
+		if r.from != nil {
+			cfg.LoadedAt = r.from.Time
+		}
+		r.travel = travel.New(&r.env, &r.calls, &r.members, cfg)
 	}
 	return r.travel
 }
@@ -143,7 +145,7 @@ func (r *Room) ownAdmitting() *admitting {
 
 func (r *Room) ownTasks() *tasking {
 	if r.tasks == nil {
-		r.tasks = newTasking(&r.env, r.calls, &r.members.Out, &r.retry)
+		r.tasks = newTasking(&r.env, &r.calls, &r.members.Out, &r.retry)
 	}
 	return r.tasks
 }

@@ -4,8 +4,6 @@ import (
 	"testing"
 	"unsafe"
 
-	"github.com/limpet-games/limpet/rooms/internal/actor/call"
-	"github.com/limpet-games/limpet/rooms/internal/actor/env"
 	"github.com/limpet-games/limpet/rooms/internal/actor/member"
 )
 
@@ -19,10 +17,9 @@ func TestMemberIsSmall(t *testing.T) {
 	}
 }
 
-// Tens of thousands of rooms may do nothing on a host. The limits are sizes of the allocator, which adds 8 bytes to a room.
+// Tens of thousands of rooms may do nothing on a host.
 func TestRoomIsSmall(t *testing.T) {
-	room, caller, host := unsafe.Sizeof(Room{}), unsafe.Sizeof(call.Caller{}), unsafe.Sizeof(env.Host{})
-	if room > 1784 || caller > 416 || host > 80 {
-		t.Errorf("a room takes %d, %d and %d bytes, want at most 1784, 416 and 80", room, caller, host)
+	if n := unsafe.Sizeof(Room{}); n > 2040 { // the allocator adds 8 bytes, and its next size is 2,304
+		t.Errorf("a room takes %d bytes, want at most 2040", n)
 	}
 }

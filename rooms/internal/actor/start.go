@@ -12,7 +12,6 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
 	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
-	"github.com/limpet-games/limpet/rooms/internal/actor/deadline"
 	"github.com/limpet-games/limpet/rooms/internal/actor/env"
 	"github.com/limpet-games/limpet/rooms/internal/actor/game"
 	"github.com/limpet-games/limpet/rooms/internal/actor/journal"
@@ -64,9 +63,8 @@ func Prepare(cfg Config, now time.Time) (*Room, error) {
 	from.outage = outage.Start{Age: cfg.Age, DownSince: cfg.DownSince, Rewind: cfg.Rewind, HasJournal: hasEntries}
 	r := &Room{from: from, env: env.Env{
 		Kind: cfg.Kind, Room: cfg.Room, Incarnation: cfg.Incarnation, Epoch: cfg.Epoch, Log: cfg.Log,
-		Host: &env.Host{
+		Host: env.Host{
 			Name: cfg.Host, Build: cfg.Build, Builds: cfg.Builds, PerUser: cfg.PerUser, Writes: cfg.Writes, Aliases: cfg.Aliases,
-			LoadedAt: deadline.InstantOf(cfg.Time),
 		},
 		Origin: env.OriginOf(nil, cfg.MigrationState != nil, hasEntries), // until restore has read a checkpoint
 		Commit: commit.New(cfg.Kind.Durability.Interval() > 0, from.stored.Base),

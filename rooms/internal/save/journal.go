@@ -115,7 +115,7 @@ func (s *Saver) WriteJournal() {
 // FlushJournal queues all of the room's new entries for the store. It runs the room's code, which may fail.
 func (s *Saver) FlushJournal() { s.writeEntries(true) }
 
-// writeEntries queues the result of actor.Room.Encoder.TakeWrite for the store, and reports whether there were entries.
+// writeEntries queues the result of record.Encoder.TakeWrite for the store, and reports whether there were entries.
 func (s *Saver) writeEntries(all bool) bool {
 	j := &s.journal
 	if j.tail == nil || s.owner.AwaitsReminder() {

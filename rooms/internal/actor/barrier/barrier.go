@@ -20,7 +20,8 @@ type barrier struct {
 	cause *call.Cause // of the call that has made it, if that is saved together with it
 }
 
-// Queue holds the pending functions. It is not saved, so a room that has any must not move.
+// Queue holds the pending functions. It is not saved, so a room that has any must not move. All methods but Add
+// treat a nil Queue as empty.
 type Queue struct {
 	env     *env.Env
 	calls   *call.Caller
@@ -28,10 +29,15 @@ type Queue struct {
 }
 
 // NewQueue returns an empty queue.
-func NewQueue(e *env.Env, calls *call.Caller) Queue { return Queue{env: e, calls: calls} }
+func NewQueue(e *env.Env, calls *call.Caller) *Queue { return &Queue{env: e, calls: calls} }
 
 // Len returns the number of pending functions.
-func (q *Queue) Len() int { return len(q.pending) }
+func (q *Queue) Len() int {
+	if q == nil {
+		return 0
+	}
+	return len(q.pending)
+}
 
 // Add calls f once everything that has happened up to now is durable.
 func (q *Queue) Add(f func()) {
@@ -56,6 +62,9 @@ const maxRounds = 16
 // Flush runs the functions that wait for nothing. No write can contain a function, so a journaled room calls them
 // before the write of the event that has made them.
 func (q *Queue) Flush() {
+	if q == nil {
+		return
+	}
 	if !q.env.Commit.Checkpointed() {
 		q.RunDue()
 	}
@@ -66,6 +75,9 @@ func (q *Queue) Flush() {
 
 // Run runs the first n pending functions.
 func (q *Queue) Run(n int) {
+	if q == nil {
+		return
+	}
 	due := append([]barrier(nil), q.pending[:min(n, len(q.pending))]...)
 	q.pending = append(q.pending[:0], q.pending[len(due):]...)
 	for _, b := range due {
@@ -77,6 +89,9 @@ func (q *Queue) Run(n int) {
 
 // RunDue runs the functions whose events are durable.
 func (q *Queue) RunDue() {
+	if q == nil {
+		return
+	}
 	due := 0
 	for due < len(q.pending) && q.env.Commit.Durable(q.pending[due].after) {
 		due++
@@ -98,10 +113,17 @@ func (q *Queue) call(b barrier) {
 
 // WaitFor makes all pending functions wait for p instead.
 func (q *Queue) WaitFor(p commit.Promise) {
+	if q == nil {
+		return
+	}
 	for i := range q.pending {
 		q.pending[i].after = p
 	}
 }
 
 // Clear drops the functions of a room that closes. They never run, and must not delay a checkpoint.
-func (q *Queue) Clear() { q.pending = nil }
+func (q *Queue) Clear() {
+	if q != nil {
+		q.pending = nil
+	}
+}

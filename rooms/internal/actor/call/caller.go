@@ -88,8 +88,8 @@ type Config struct {
 }
 
 // New returns a caller whose Game has yet to be made.
-func New(e *env.Env, members *member.Roster, cfg Config) *Caller {
-	return &Caller{
+func New(e *env.Env, members *member.Roster, cfg Config) Caller {
+	return Caller{
 		env: e, members: members, room: cfg.Room, watcher: cfg.Watcher, survived: cfg.Survived, cooldowns: cfg.Cooldowns,
 		Poison: poison.NewList(e.Kind.Durability.Journaled(), members, &e.Commit),
 	}

@@ -10,7 +10,7 @@ import (
 // A room without durability has no earlier state to return to, and its clients keep no inputs. A failure would end it. So
 // after a panic in a call for a member, a message or a command, it continues with whatever that call has changed.
 
-// Survivor is told of each such panic, with the result of Room.Sender.
+// Survivor is told of each such panic, with the result of Caller.Sender.
 type Survivor func(p *panics.Error, sender string)
 
 // ErrPanicked takes the place of the result of such a call.

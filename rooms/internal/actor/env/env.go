@@ -9,7 +9,6 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/clock"
-	"github.com/limpet-games/limpet/rooms/internal/actor/deadline"
 	"github.com/limpet-games/limpet/rooms/internal/actor/game"
 	"github.com/limpet-games/limpet/rooms/internal/actor/journal"
 	"github.com/limpet-games/limpet/rooms/internal/actor/share"
@@ -35,7 +34,7 @@ type Env struct {
 	Room        wire.RoomID
 	Incarnation wire.Incarnation
 	Epoch       wire.Epoch
-	Host        *Host
+	Host        Host
 	Log         *slog.Logger
 
 	Failure   error // if set, the room ignores all events
@@ -69,8 +68,6 @@ type Host struct {
 	PerUser func(kind string) bool
 	Writes  func() uint32
 	Aliases *game.AliasWatch
-
-	LoadedAt deadline.Instant // the room time at which it has begun to load the room
 }
 
 // Closed reports whether the room has closed.

@@ -19,10 +19,10 @@ const (
 // acks collects the members that are due for an input acknowledgment.
 type acks struct {
 	dirty   []*Member
-	sentAt  time.Time
-	tick    uint64    // tick of the last flush
-	counted wire.Seq  // the sequence for which all members last received their message counts
-	countAt time.Time // when they did
+	sentAt  time.Duration // since the zero point of room time, like countAt
+	tick    uint64        // tick of the last flush
+	counted wire.Seq      // the sequence for which all members last received their message counts
+	countAt time.Duration // when they did
 
 	entries []entryMark // of the inputs whose journal entries are not durable yet
 	spare   []InputMark // reusable memory for MarkInputs
@@ -39,10 +39,10 @@ func (o *Output) Ack(m *Member) {
 // NextAcks returns when FlushAcks has something to send, or zero.
 func (o *Output) NextAcks() (next time.Time) {
 	if len(o.acks.dirty) > 0 {
-		next = o.acks.sentAt.Add(AckEvery)
+		next = time.Unix(0, int64(o.acks.sentAt+AckEvery))
 	}
 	if o.acks.counted != o.env.Seq {
-		next = deadline.Earlier(next, o.acks.countAt.Add(countEvery))
+		next = deadline.Earlier(next, time.Unix(0, int64(o.acks.countAt+countEvery)))
 	}
 	return next
 }
@@ -54,7 +54,7 @@ func (o *Output) AssumeCounted() { o.acks.counted = o.env.Seq }
 // ms on average. At least once per second, members also receive the count of
 // reliable messages addressed to them. If withTicks is set, acks leave only together with the output of a tick.
 func (o *Output) FlushAcks(withTicks bool) {
-	slack := time.Duration(0)
+	now, slack := time.Duration(o.env.Clock.Wall.UnixNano()), time.Duration(0)
 	if withTicks {
 		if o.acks.tick == o.env.Ticks.Ran() {
 			return
@@ -63,27 +63,27 @@ func (o *Output) FlushAcks(withTicks bool) {
 		// by a whole tick.
 		o.acks.tick, slack = o.env.Ticks.Ran(), o.env.Ticks.Every/2
 	}
-	if o.acks.counted != o.env.Seq && o.env.Clock.Wall.Sub(o.acks.countAt) >= countEvery {
-		o.countAll()
+	if o.acks.counted != o.env.Seq && now-o.acks.countAt >= countEvery {
+		o.countAll(now)
 	}
-	if len(o.acks.dirty) == 0 || o.env.Clock.Wall.Sub(o.acks.sentAt) < AckEvery-slack {
+	if len(o.acks.dirty) == 0 || now-o.acks.sentAt < AckEvery-slack {
 		return
 	}
-	if quiet := o.env.Clock.Wall.Sub(o.acks.sentAt) >= 2*AckEvery; quiet && withTicks {
-		o.acks.sentAt = o.env.Clock.Wall.Add(-AckEvery) // the next tick may flush too: an input often follows a durable ack
+	if quiet := now-o.acks.sentAt >= 2*AckEvery; quiet && withTicks {
+		o.acks.sentAt = now - AckEvery // the next tick may flush too: an input often follows a durable ack
 	} else {
-		o.acks.sentAt = o.env.Clock.Wall
+		o.acks.sentAt = now
 	}
 	o.sendAcks()
 }
 
-func (o *Output) countAll() {
+func (o *Output) countAll(now time.Duration) {
 	for _, q := range o.portList {
 		for _, m := range q.members {
 			o.Ack(m)
 		}
 	}
-	o.acks.counted, o.acks.countAt = o.env.Seq, o.env.Clock.Wall
+	o.acks.counted, o.acks.countAt = o.env.Seq, now
 }
 
 func (o *Output) sendAcks() {

@@ -46,7 +46,7 @@ func (b *burst) withholds(typ wire.Type, key uint32, to target, listed []wire.Me
 }
 
 // BeginBurst thins the output until EndBurst.
-func (o *Output) BeginBurst() { o.burst = &burst{latest: map[string]keptLatest{}} }
+func (o *Output) BeginBurst() { o.ownRare().burst = &burst{latest: map[string]keptLatest{}} }
 
 // EndBurst sends the messages that were kept.
 func (o *Output) EndBurst() {

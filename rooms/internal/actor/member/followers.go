@@ -42,7 +42,7 @@ func (o *Output) Followers() []*Member {
 // AwaitFollowers starts the FollowTimeout. Until StopAwaiting, or until all are back, it keeps Latest messages for them.
 func (o *Output) AwaitFollowers() {
 	if o.HasPort(Discard{}) {
-		o.followUntil = deadline.InstantOf(o.env.Clock.Wall.Add(FollowTimeout))
+		o.ownRare().followUntil = deadline.InstantOf(o.env.Clock.Wall.Add(FollowTimeout))
 	}
 }
 
@@ -53,7 +53,11 @@ func (o *Output) FollowUntil() deadline.Instant { return o.followUntil }
 func (o *Output) Awaits(m *Member) bool { return o.followUntil != 0 && m.IsFollower() }
 
 // StopAwaiting undoes AwaitFollowers.
-func (o *Output) StopAwaiting() { o.followUntil, o.unseen = 0, nil }
+func (o *Output) StopAwaiting() {
+	if o.followUntil != 0 {
+		o.followUntil, o.unseen = 0, nil
+	}
+}
 
 // Slept extends grace periods and the FollowTimeout by a time in which no client could reconnect.
 func (r *Roster) Slept(d time.Duration) {

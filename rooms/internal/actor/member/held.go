@@ -69,7 +69,7 @@ func (o *Output) HoldRedirectAt(p stream.Port, w peer.Who, t *transfer.Redirect)
 // else.
 func (o *Output) hold(h heldRemoval) {
 	h.port.Removed = append(h.port.Removed, h.who.Member)
-	o.held = append(o.held, h)
+	o.ownRare().held = append(o.held, h)
 }
 
 // SendHeld sends the held notifications that are now durable, and the redirects

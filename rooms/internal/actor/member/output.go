@@ -21,36 +21,51 @@ type Output struct {
 
 	env      *env.Env
 	roster   *Roster
-	portList []*port          // in order of creation, for determinism
-	log      stream.Log       // for resumes
-	resuming []resumingMember // members whose missed messages are resent together
-	toAll    uint64           // broadcast count; a member's count is this plus its delta
-	stamp    uint64           // identifies the most recently marked audience
-	oversize uint64           // messages dropped for exceeding the size limit
+	portList []*port    // in order of creation, for determinism
+	log      stream.Log // for resumes
+	toAll    uint64     // broadcast count; a member's count is this plus its delta
+	stamp    uint64     // identifies the most recently marked audience
 	acks     acks
-	held     []heldRemoval
-	gaps     map[wire.MemberID]gap // members with a gap in their inputs; nil until needed
 
-	// The member that is joining, and the frames held for it.
-	joiner       *Member
-	joinerOutput [][]byte // a nil frame stands for an oversized message
+	joiner *Member // the member that is joining
+	*rare          // read-only until ownRare
 
 	sync        syncing
 	syncs       checkpoint.SyncHistory
 	admitted    bool // see Admitted
 	storePaused bool // see StoreRunning
 
-	followUntil deadline.Instant // see AwaitFollowers
-	unseen      *unseen          // nil if empty
-	burst       *burst           // nil except during a playback
-
 	// Scratch buffers, reused for every message.
 	scratch []byte // small client frames for one member
 	ids     []wire.MemberID
 }
 
+// rare is what the output of most rooms does without.
+type rare struct {
+	resuming     []resumingMember // members whose missed messages are resent together
+	held         []heldRemoval
+	gaps         map[wire.MemberID]gap // members with a gap in their inputs
+	joinerOutput [][]byte              // the frames held for the joiner; a nil frame stands for an oversized message
+	oversize     uint64                // messages dropped for exceeding the size limit
+
+	followUntil deadline.Instant // see AwaitFollowers
+	unseen      *unseen          // nil if empty
+	burst       *burst           // nil except during a playback
+}
+
+// noRare is shared by the rooms that have needed none of that.
+var noRare rare
+
+// ownRare returns o.rare for a change.
+func (o *Output) ownRare() *rare {
+	if o.rare == &noRare {
+		o.rare = new(rare)
+	}
+	return o.rare
+}
+
 func (o *Output) open(r *Roster) {
-	o.env, o.roster, o.Epoch = r.env, r, r.env.Epoch
+	o.env, o.roster, o.Epoch, o.rare = r.env, r, r.env.Epoch, &noRare
 	o.log = stream.NewLog(r.env.Kind.ResumeMessages, r.env.Kind.ResumeBytes)
 	o.Head = make([]byte, 0, 128)
 	o.scratch = make([]byte, 0, 64)
@@ -104,14 +119,14 @@ func (o *Output) send(typ wire.Type, key uint32, to target, payload []byte) {
 		o.Feed.AddMessage(typ, key, payload, but)
 	}
 	if j := o.joiner; j != nil && o.reaches(to, j) {
-		o.joinerOutput = append(o.joinerOutput, append([]byte(nil), o.Frame...))
+		o.ownRare().joinerOutput = append(o.joinerOutput, append([]byte(nil), o.Frame...))
 	}
 }
 
 // NoteOversize counts an oversized message. It logs only when the count reaches a
 // power of two.
 func (o *Output) NoteOversize(n int) {
-	o.oversize++
+	o.ownRare().oversize++
 	if bits.OnesCount64(o.oversize) == 1 {
 		o.env.Log.Error("message dropped: size limit exceeded", "bytes", n, "limit", wire.MaxPayload, "dropped", o.oversize)
 	}
@@ -125,7 +140,7 @@ func (o *Output) tellAudienceOversize(to target) {
 	}
 	o.markAudience(to)
 	if j := o.joiner; j != nil && o.reaches(to, j) {
-		o.joinerOutput = append(o.joinerOutput, nil)
+		o.ownRare().joinerOutput = append(o.joinerOutput, nil)
 	}
 	for _, q := range o.portList {
 		for _, m := range q.members {

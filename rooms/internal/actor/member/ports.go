@@ -83,7 +83,9 @@ func (o *Output) ClosePort(p stream.Port) []*Member {
 func (o *Output) closePort(q *port) {
 	q.viewers.Close()
 	o.portList = slices.DeleteFunc(o.portList, func(other *port) bool { return other == q })
-	o.held = slices.DeleteFunc(o.held, func(h heldRemoval) bool { return h.port == q })
+	if len(o.held) > 0 {
+		o.held = slices.DeleteFunc(o.held, func(h heldRemoval) bool { return h.port == q })
+	}
 }
 
 // Bound iterates over the members that are bound, by their ports.

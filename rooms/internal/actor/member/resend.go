@@ -132,6 +132,6 @@ func (o *Output) sendUnseen(all []resumingMember) {
 // messages that it has missed as a follower.
 func (o *Output) Resume(m *Member, from wire.Seq, lacksLatest bool) {
 	if lacksLatest || from < o.env.Seq {
-		o.resuming = append(o.resuming, resumingMember{m, from, lacksLatest})
+		o.ownRare().resuming = append(o.resuming, resumingMember{m, from, lacksLatest})
 	}
 }

@@ -24,7 +24,10 @@ func (o *Output) BeginJoin(m *Member) { o.joiner = m }
 
 // EndJoin returns the frames for BeginSync.
 func (o *Output) EndJoin() (held [][]byte) {
-	held, o.joiner, o.joinerOutput = o.joinerOutput, nil, nil
+	o.joiner, held = nil, o.joinerOutput
+	if held != nil {
+		o.joinerOutput = nil
+	}
 	return held
 }
 

@@ -100,7 +100,7 @@ func (o *Output) Expect(m *Member) {
 		return
 	}
 	if o.gaps == nil {
-		o.gaps = map[wire.MemberID]gap{}
+		o.ownRare().gaps = map[wire.MemberID]gap{}
 	}
 	o.gaps[m.WireID] = gap{next, o.env.Clock.Wall}
 	o.Tell(m, wire.Expect{Handle: m.port.Handle, Next: next}.Append(o.scratch[:0]))

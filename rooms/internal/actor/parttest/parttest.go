@@ -24,7 +24,7 @@ import (
 // Start is the room time at which a Bed begins.
 var Start = time.Unix(5000, 0)
 
-// Bed has what a room gives its parts. Its handler gets a nil rooms.Room.
+// Bed has what a room gives its parts. Its handler must not use the rooms.Room that it gets.
 type Bed struct {
 	Env     *env.Env
 	Members *member.Roster
@@ -44,7 +44,7 @@ func New(t testing.TB, k rooms.Kind, h rooms.Handler) *Bed {
 		t.Fatal(err)
 	}
 	e := &env.Env{
-		Kind: &k, Room: "k/x", Incarnation: 1, Epoch: 1, Host: new(env.Host), Log: slog.New(slog.DiscardHandler),
+		Kind: &k, Room: "k/x", Incarnation: 1, Epoch: 1, Log: slog.New(slog.DiscardHandler),
 		Commit: commit.New(k.Durability.Interval() > 0, 0), Source: game.NewSource(1), Journal: new(journal.Writer),
 	}
 	e.Rand, e.Clock.Now = rand.New(e.Source), Start
@@ -53,7 +53,7 @@ func New(t testing.TB, k rooms.Kind, h rooms.Handler) *Bed {
 	e.Succeed(e.Epoch)
 	b := &Bed{Env: e, Members: new(member.Roster), Port: new(Port)}
 	b.Members.Open(e, nil)
-	b.Calls = call.New(e, b.Members, call.Config{})
+	b.Calls = new(call.New(e, b.Members, call.Config{Room: struct{ rooms.Room }{}}))
 	if err := b.Calls.Game.Make(&k); err != nil {
 		t.Fatal(err)
 	}

@@ -16,7 +16,7 @@ type Listing struct {
 	Expected     int               // seats reserved for transfers, or awaited by applicants
 	Away         int32             // disconnected members, except those whose transfer is arriving
 	Open         bool              // matchmaking may add members
-	Changed      bool              // since the last call of Room.Listing
+	Changed      bool              // since the last call of TakeListing
 	// DesertedAt is when the last connected member was disconnected, in Unix nanoseconds
 	// of the host's clock. It is 0 if anybody is there, or if the kind has usualAbsence.
 	DesertedAt int64

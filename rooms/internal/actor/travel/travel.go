@@ -46,6 +46,7 @@ type Config struct {
 	Receipts   interface{ HasReceipt(wire.Instance) bool }
 	Messages   func() *messaging.Part
 	Admissions func() *admit.Queue // called only if the kind has an admit function
+	LoadedAt   time.Time           // the room time at which the room is restored, if it is
 }
 
 // Part is the part for transfers.
@@ -134,7 +135,7 @@ func (p *Part) Restore(b *checkpoint.Body) error {
 	if p.env.Origin.Migrated() && b.InFlight() { // the store may not have this checkpoint
 		stored = p.env.Commit.Unjournaled()
 	}
-	if err := b.Restore(p.env.Host.LoadedAt.Time(), &p.transit.Out, &p.transit.In, p.members.Has, stored); err != nil {
+	if err := b.Restore(p.cfg.LoadedAt, &p.transit.Out, &p.transit.In, p.members.Has, stored); err != nil {
 		return fmt.Errorf("restore transfers: %w", err)
 	}
 	return nil
