@@ -307,7 +307,7 @@ func (h *Host) claimAndStart(ctx context.Context, f *pendingActivation) (directo
 	}
 	fault.Point("restore.entered")
 	if f.unrequested {
-		r.register()
+		h.cfg.placed(r.location())
 	}
 	if !g.Created && f.floor > 0 && !stopped && !f.unrequested && !h.Supervisor.justFailed(f.id) {
 		h.table.takeovers.add()

@@ -172,3 +172,10 @@ func (c *Config) gossipedBuild() string {
 	}
 	return c.build
 }
+
+// placed notifies the directory of an instance that it did not activate. Without an entry, a lookup needs the store.
+func (c *Config) placed(at directory.Location) {
+	if c.Placed != nil {
+		c.Placed(at)
+	}
+}

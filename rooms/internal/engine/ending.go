@@ -317,7 +317,7 @@ func (r *room) continueUnder(g grant) {
 		n.save.Reclaimed(now)
 		n.origin = OriginReclaimed
 		if r.host.addSuccessor(n) {
-			n.register()
+			r.host.cfg.placed(n.location())
 			r.remove(nil)
 			return
 		}

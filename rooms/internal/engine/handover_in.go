@@ -426,8 +426,8 @@ func (ho *Handover) adoptShared(f *pendingActivation, file *handover.Reader, on 
 
 // placed registers a room with the directory.
 func (ho *Handover) placed(id wire.RoomID) {
-	if r := ho.table.find(id); r != nil && ho.cfg.Placed != nil {
-		ho.cfg.Placed(r.location())
+	if r := ho.table.find(id); r != nil {
+		ho.cfg.placed(r.location())
 	}
 }
 

@@ -320,9 +320,7 @@ func (in *incomingMigrations) start(a *incomingMigration, epoch wire.Epoch, how 
 	}
 	fault.Point("arrive.begun")
 	a.pending.loc = r.location()
-	if in.cfg.Placed != nil {
-		in.cfg.Placed(a.pending.loc)
-	}
+	in.cfg.placed(a.pending.loc)
 	r.log().Info().Int("bytes", a.Size).Str("by", how).Msg("room migrated here")
 	return how
 }

@@ -256,9 +256,7 @@ func (m *reminders) start(ctx context.Context, id wire.RoomID) error {
 		m.log.Debug().Err(err).Str("room", string(id)).Msg("failed to start a room with tasks")
 		return err
 	}
-	if m.cfg.Placed != nil {
-		m.cfg.Placed(at)
-	}
+	m.cfg.placed(at)
 	if r := m.table.find(id); r != nil {
 		if live == nil && pending == nil {
 			m.background.add(r)

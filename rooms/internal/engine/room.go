@@ -103,13 +103,6 @@ func (r *room) location() directory.Location {
 	}
 }
 
-// register notifies the directory of an instance that it did not activate. Without an entry, a lookup needs the store.
-func (r *room) register() {
-	if placed := r.host.cfg.Placed; placed != nil {
-		placed(r.location())
-	}
-}
-
 // tag adds the room to log lines. A zerolog context would cost 512 bytes per room.
 type tag struct {
 	room  wire.RoomID

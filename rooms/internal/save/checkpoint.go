@@ -17,13 +17,14 @@ import (
 func (s *Saver) Checkpoint(now time.Time) {
 	s.expireBase(now)
 	repeats := s.takeRepeat(now)
+	suffices := s.journalSuffices(now)
 	switch {
-	case s.journalSuffices(now):
+	case suffices:
 		s.changed = time.Time{}
 	case s.changed.IsZero() && s.room.Dirty() && !s.asStored():
 		s.changed = now
 	}
-	f, wanted := s.facts(now)
+	f, wanted := s.facts(suffices)
 	if !wanted {
 		return
 	}

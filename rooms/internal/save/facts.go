@@ -9,10 +9,10 @@ import (
 // This file describes a room to its schedule, which decides when it is saved.
 
 // facts returns the room's facts, or false if it wants no checkpoint. Most steps then need not gather them.
-func (s *Saver) facts(now time.Time) (f facts, wanted bool) {
-	f.Changes, f.Journal = s.changes(), s.journalNeed()
-	if s.journalSuffices(now) {
-		f.Changes = unchanged
+func (s *Saver) facts(journalSuffices bool) (f facts, wanted bool) {
+	f.Changes, f.Journal = unchanged, s.journalNeed()
+	if !journalSuffices {
+		f.Changes = s.changes()
 	}
 	if !s.durable() || !s.schedule.Wanted(f.Changes, f.Journal) {
 		return f, false

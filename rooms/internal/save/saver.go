@@ -156,7 +156,7 @@ func (s *Saver) StoredBytes() int { return int(s.stored.Load()) }
 // Next returns when the room must take a step for its saves, or zero. blocked means that a checkpoint is wanted, but that
 // something must precede it. Whatever that is wakes the room when it is done.
 func (s *Saver) Next(now time.Time) (at time.Time, blocked bool) {
-	f, wanted := s.facts(now)
+	f, wanted := s.facts(s.journalSuffices(now))
 	if wanted {
 		at, _ = s.schedule.Next(now, f, s.kind.Budget())
 	} else {
