@@ -1,6 +1,8 @@
 package peer
 
 import (
+	"bytes"
+	"encoding/json/jsontext"
 	"hash/crc32"
 
 	"github.com/limpet-games/limpet/wire"
@@ -9,8 +11,15 @@ import (
 // Digest tells a join's data or settings from others of the same player. Rooms store it. Zero stands for none.
 type Digest uint32
 
-// DigestOf returns the digest of b, which is never zero.
-func DigestOf(b []byte) Digest { return Digest(max(1, crc32.ChecksumIEEE(b))) }
+// DigestOf returns the digest of b, which is never zero. If b is a JSON object, the order of its keys does not count.
+func DigestOf(b []byte) Digest {
+	if bytes.HasPrefix(b, []byte("{")) && bytes.IndexByte(b, ',') >= 0 {
+		if sorted, err := jsontext.AppendFormat(nil, b, jsontext.ReorderRawObjects(true)); err == nil {
+			b = sorted
+		}
+	}
+	return Digest(max(1, crc32.ChecksumIEEE(b)))
+}
 
 // SeatFlags tell a room how an attach with WhyJoin relates to a seat that its player may have already.
 type SeatFlags uint8

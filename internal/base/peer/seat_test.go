@@ -30,3 +30,17 @@ func TestHeldSeatFollowsTheReason(t *testing.T) {
 		t.Errorf("got %d and %v, want 9", m, err)
 	}
 }
+
+func TestDigestIgnoresTheOrderOfKeys(t *testing.T) {
+	const join = `{"class":"mage","bag":{"a":1,"b":[1,2]}}`
+	for other, same := range map[string]bool{
+		`{"bag":{"b":[1,2],"a":1},"class":"mage"}`:   true,
+		`{"class":"mage","bag":{"a":1,"b":[2,1]}}`:   false,
+		`{"class":"knight","bag":{"a":1,"b":[1,2]}}`: false,
+		`{"class":"mage",`:                           false,
+	} {
+		if got := DigestOf([]byte(other)) == DigestOf([]byte(join)); got != same {
+			t.Errorf("%s is the same join: %t, want %t", other, got, same)
+		}
+	}
+}

@@ -111,6 +111,16 @@ for (const [what, other] of Object.entries({ data: { data: 'mage' }, settings: {
   });
 }
 
+test('the order of the keys does not make another join', async () => {
+  const persist = storage(), first = await reload({ persist, data: { class: 'mage', bag: { a: 1, b: 2 } } });
+  first.h.socket.deliver(say.joined({ ref: first.h.socket.last('join').ref, member: 77 }));
+  await first.joining;
+  const again = await reload({ persist, data: { bag: { b: 2, a: 1 }, class: 'mage' } });
+  again.h.socket.deliver(say.joined({ ref: again.ref, member: 77, how: 'gap' }));
+  assert.deepEqual(again.h.socket.all('leave'), []);
+  assert.equal((await again.joining).member, 77);
+});
+
 test('a reload sends the inputs that were never sent, once', async () => {
   const persist = storage(), before = await harness(), room = await before.join({}, { persist });
   before.socket.die();
