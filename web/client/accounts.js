@@ -15,8 +15,10 @@ const inTime = () => getGlobal('AbortSignal')?.timeout?.(REQUEST_MS);
 
 /** @param {Response} response */
 async function read(response) {
-  if (!response.ok) throw new LimpetError(CODES[response.status] ?? 203, (await response.text()).trim().slice(0, 200));
-  return response.json();
+  if (response.ok) return response.json();
+  const isMissing = response.status === 404 || response.status === 405;
+  const text = (await response.text()).trim().slice(0, 200) || (isMissing ? 'the game has no such route; accounts need the package rooms/accounts' : '');
+  throw new LimpetError(CODES[response.status] ?? 203, text);
 }
 
 /** @param {string} name */

@@ -9,6 +9,7 @@ import { isFinalClose, isRetryable, LimpetError, OUTDATED } from './codes.js';
 import { Connector } from './connector.js';
 import { bindMembers } from './containers.js';
 import { Creation } from './creation.js';
+import { deadline } from './deadline.js';
 import { Emitter } from './emitter.js';
 import { getGlobal, isBrowser, newInstance, platformEnv, watchPage } from './globals.js';
 import { Guest } from './guest.js';
@@ -27,6 +28,7 @@ import { filterBytes, roomList, Watch } from './watch.js';
 const REQUEST_MS = 10_000;
 const TOKEN_MS = 10_000;
 const MAX_INPUT = 16 << 10;
+const LEAVE_MS = 1_000; // for which a sign-out waits for its rooms
 const ACCOUNT_CHANGED = 'the player has signed in or out';
 const EVENTS = ['open', 'dropped', 'waiting', 'full', 'goaway', 'notice', 'update', 'user', 'closed', 'error'];
 
@@ -216,7 +218,17 @@ export class Client extends Emitter {
     const ownQuery = keepGuest ? '' : '?end-guest';
     if (await this.#needAccounts().change(`/auth/sign-out${everywhere ? '?everywhere' : ownQuery}`) !== 'replaced') return;
     const forgetting = this.#cookie?.overwrite(); // or it would bring her back once the storage is cleared
+    await this.#leaveRooms();
     await Promise.all([forgetting, this.state !== 'closed' && this.#presentNewToken()]);
+  }
+
+  /** Frees the seats of a player who has signed out, while the connection is still hers. Otherwise they would last for their grace period. */
+  async #leaveRooms() {
+    if (this.state !== 'open' || this.#rooms.size === 0) return;
+    await new Promise((resolve) => {
+      const cancel = deadline(this.env, LEAVE_MS, () => resolve(null));
+      Promise.all([...this.#rooms].map((room) => room.leave())).then(cancel).then(resolve);
+    });
   }
 
   /** Removes this player's login at a provider. She stays on her devices. */

@@ -169,3 +169,19 @@ test('a client that is closed, as after the deletion of its user, can sign out',
   await h.client.signOut();
   assert.equal(await play('wss://a.example', { guest }), OTHER);
 });
+
+for (const [name, answer] of Object.entries({ 'its rooms confirm it': (h) => h.socket.deliver(say.left(300)), 'they are silent': (h) => h.clock.pass(1_000) })) {
+  test(`a sign-out frees the seats before it reconnects: ${name}`, async (t) => {
+    t.mock.method(globalThis, 'fetch', async () => Response.json({ guest: OTHER }));
+    const h = await harness({ urls: 'wss://a.example', guest: holding(OLD) });
+    await settle();
+    admit(h);
+    const room = await h.join(), signingOut = h.client.signOut();
+    while (!h.socket.last('leave')) await h.clock.pass(1);
+    assert.equal(h.sockets.length, 1);
+    await answer(h);
+    while (h.sockets.length === 1) await h.clock.pass(100);
+    assert.deepEqual([admit(h), room.state], [OTHER, 'left']);
+    await signingOut;
+  });
+}
