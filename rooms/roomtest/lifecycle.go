@@ -63,7 +63,24 @@ func (w *World) open(id wire.RoomID, create *creation) (*Room, error) {
 		w.remove(rt)
 		return nil, err
 	}
+	w.checkUnshared(rt)
 	return rt, nil
+}
+
+// checkUnshared fails the test if a new room's state has memory in common with that of its kind's previous room, as when
+// Start copies a starter value.
+func (w *World) checkUnshared(rt *Room) {
+	w.t.Helper()
+	for _, other := range slices.Backward(w.rooms) {
+		if other == rt || other.kind.Name != rt.kind.Name || other.actor == nil || rt.actor == nil {
+			continue
+		}
+		if shared := rt.actor.Game().SharedWith(other.actor.Game()); shared != "" {
+			w.t.Fatalf("rooms %s and %s share %s, so a change in one shows in the other: give each its own map, slice or pointer, "+
+				"as with maps.Clone or slices.Clone", other.ID(), rt.ID(), shared)
+		}
+		return
+	}
 }
 
 // createWith starts a room's first instance, and saves it as a host does before

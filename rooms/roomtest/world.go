@@ -15,7 +15,7 @@ import (
 
 // World runs several rooms on one clock, as a cluster does. Rooms are created on
 // demand and unloaded when they have been empty for their EmptyAfter. Alarms
-// load them again, and players follow transfers. KeepFor is not simulated.
+// load them again, and players follow transfers. Unused rooms expire after their KeepFor.
 //
 //	w := roomtest.NewWorld(t, lobby.Kind(), match.Kind())
 //	ann, bob := w.Join("lobby/main", "ann", nil), w.Join("lobby/main", "bob", nil)

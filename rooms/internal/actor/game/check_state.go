@@ -58,14 +58,19 @@ func (g *Game) checkUnshared(k rooms.Kind) error {
 			return fmt.Errorf("all rooms would share their data, because New returns one %T each time: let it make a new handler", g.Handler)
 		}
 	}
-	if g.State == nil || reflect.TypeOf(g.State) != reflect.TypeOf(other.State) {
-		return nil
-	}
-	if shared := g.Form.Shared(g.State, other.State); len(shared) > 0 {
+	if shared := g.SharedWith(&other); shared != "" {
 		return fmt.Errorf("all rooms would share %s, because New gives each the same map, slice or pointer: let New make it, or copy it, as with "+
-			"maps.Clone or slices.Clone. If it never changes and need not be saved, tag it `cbor:\"-\"`", joinSome(shared, ", "))
+			"maps.Clone or slices.Clone. If it never changes and need not be saved, tag it `cbor:\"-\"`", shared)
 	}
 	return nil
+}
+
+// SharedWith names the saved fields whose memory two games have in common, or returns "".
+func (g *Game) SharedWith(other *Game) string {
+	if g.State == nil || reflect.TypeOf(g.State) != reflect.TypeOf(other.State) {
+		return ""
+	}
+	return joinSome(g.Form.Shared(g.State, other.State), ", ")
 }
 
 func validOnlyInCalls(t reflect.Type) string {
