@@ -207,7 +207,7 @@ func (rt *Room) startWith(settings []byte) error {
 		err = room.Begin(cfg.Epoch, rt.w.now)
 	}
 	if err == nil {
-		err = room.CheckReplies() // a host would keep the outcome, and report it
+		err = room.Unrouted().OfReplies() // a host would keep the outcome, and report it
 	}
 	if err != nil {
 		return err

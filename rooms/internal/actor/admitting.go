@@ -13,18 +13,13 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// joiner is what admitting needs of its room, once the admit function has decided.
-type joiner interface {
-	Retry(p Port, a peer.Attach, v *admit.Verdict)
-	Dismiss(p Port, a peer.Attach, e *wire.Error)
-}
-
 // admitting is the part that connects package admit, in a room that has an admit function or starts a reading. It implements
 // admit.Room.
 type admitting struct {
 	part.Base
 	env.View
-	joiner
+	retry   func(Port, peer.Attach, *admit.Verdict)
+	dismiss func(Port, peer.Attach, *wire.Error)
 	members *member.Roster
 	seating *seating.Seating
 
@@ -32,14 +27,17 @@ type admitting struct {
 	reading route.Reading // that has yet to begin, or nil
 }
 
-func newAdmitting(e *env.Env, members *member.Roster, seats *seating.Seating, room joiner) *admitting {
-	p := &admitting{View: env.View{Env: e}, joiner: room, members: members, seating: seats}
+func newAdmitting(e *env.Env, members *member.Roster, seats *seating.Seating,
+	retry func(Port, peer.Attach, *admit.Verdict), dismiss func(Port, peer.Attach, *wire.Error)) *admitting {
+	p := &admitting{View: env.View{Env: e}, retry: retry, dismiss: dismiss, members: members, seating: seats}
 	p.queue = admit.NewQueue(p, e.Room, e.Kind)
 	return p
 }
 
-func (p *admitting) SeatsChanged()                              { p.seating.Relist() }
-func (p *admitting) HoldSeat(id wire.MemberID, until time.Time) { p.members.Transit.In.Hold(id, until) }
+func (p *admitting) Retry(at Port, a peer.Attach, v *admit.Verdict) { p.retry(at, a, v) }
+func (p *admitting) Dismiss(at Port, a peer.Attach, e *wire.Error)  { p.dismiss(at, a, e) }
+func (p *admitting) SeatsChanged()                                  { p.seating.Relist() }
+func (p *admitting) HoldSeat(id wire.MemberID, until time.Time)     { p.members.Transit.In.Hold(id, until) }
 
 func (p *admitting) Needs() part.Needs {
 	return part.Needs{Flags: (part.InUse | part.Undecided).When(p.queue.Len() > 0)}

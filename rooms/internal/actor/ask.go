@@ -160,17 +160,11 @@ func (r *Room) SavedBy() string {
 	return r.recovery.Writer()
 }
 
-// AddUnrouted adds what this build's OnReply routes have no place for, of the outcomes that the room awaits or keeps.
-func (r *Room) AddUnrouted(to *game.Losses) {
-	r.mail.AddUnrouted(to)
-	r.retry.AddUnrouted(to)
-}
-
-// CheckReplies returns an error if there is any of that.
-func (r *Room) CheckReplies() error {
-	var lost game.Losses
-	r.AddUnrouted(&lost)
-	return lost.OfReplies()
+// Unrouted returns what this build's OnReply routes have no place for, of the outcomes that the room awaits or keeps.
+func (r *Room) Unrouted() (lost game.Losses) {
+	r.mail.AddUnrouted(&lost)
+	r.retry.AddUnrouted(&lost)
+	return lost
 }
 
 // ExportRuntime returns the room's checkpoint.Runtime as JSON.

@@ -4,13 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"time"
-	"unsafe"
 
 	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/barrier"
+	"github.com/limpet-games/limpet/rooms/internal/actor/env"
 	"github.com/limpet-games/limpet/rooms/internal/actor/member"
 	"github.com/limpet-games/limpet/rooms/internal/actor/messaging"
 	"github.com/limpet-games/limpet/rooms/internal/actor/seating"
@@ -23,6 +22,7 @@ import (
 // handlerRoom is the rooms.Room that the handler gets. The functions of package rooms, such as rooms.Send, find their further
 // methods on it. What one part does alone is that part's method.
 type handlerRoom struct {
+	env.Basics       // Kind, Name, Rand, Log and others
 	member.API       // Members, Member, Len, All, AllBut and Only
 	*timer.Set       // SetTimer, StopTimer and SetAlarm
 	*seating.Seating // the labels, the lock, the privacy and the number of seats
@@ -32,12 +32,7 @@ type handlerRoom struct {
 
 var _ rooms.Room = (*handlerRoom)(nil)
 
-func (h *handlerRoom) Kind() string      { return h.r.env.Room.Kind() }
-func (h *handlerRoom) Name() string      { return h.r.env.Room.Name() }
-func (h *handlerRoom) Now() time.Time    { return h.r.calls.Now() }
-func (h *handlerRoom) Rand() *rand.Rand  { return h.r.env.Rand }
-func (h *handlerRoom) Log() *slog.Logger { return h.r.env.Log }
-func (h *handlerRoom) Ending() bool      { return h.r.env.Closed() }
+func (h *handlerRoom) Now() time.Time { return h.r.calls.Now() }
 
 func (h *handlerRoom) Durable(f func()) {
 	if h.r.barriers == nil {
@@ -45,14 +40,6 @@ func (h *handlerRoom) Durable(f func()) {
 	}
 	h.r.barriers.Add(f)
 }
-
-// MarkRow implements rooms.Changed and rooms.ChangedAt for one row.
-func (h *handlerRoom) MarkRow(rows unsafe.Pointer, number uint64, text string) {
-	h.r.env.Share.MarkRow(rows, number, text)
-}
-
-// MarkRows implements rooms.Changed and rooms.ChangedAt for all rows.
-func (h *handlerRoom) MarkRows(rows unsafe.Pointer) { h.r.env.Share.MarkRows(rows) }
 
 // RunTask implements rooms.RunTask.
 func (h *handlerRoom) RunTask(name string, payload []byte) error {

@@ -3,9 +3,6 @@ package actor
 import (
 	"time"
 
-	"github.com/limpet-games/limpet/internal/base/peer"
-	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/rooms/internal/actor/admit"
 	"github.com/limpet-games/limpet/rooms/internal/actor/backlog"
 	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
 	"github.com/limpet-games/limpet/rooms/internal/actor/member"
@@ -13,7 +10,8 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// link is a room as its parts see it. Each part declares an interface with the few of these methods that it needs.
+// link is a room as the parts that every room has see it. Unlike a method value, it takes no memory. Each part declares
+// an interface with the few of these methods that it needs.
 type link struct{ r *Room }
 
 // For package outage.
@@ -23,13 +21,6 @@ func (l link) Drop(ms []*member.Member)                { l.r.drop(ms) }
 func (l link) RunTick(recorded bool)                   { l.r.runNextTick(recorded) }
 func (l link) Due() time.Time                          { return l.r.due() }
 func (l link) Fire()                                   { l.r.runTimers() }
-
-// For package travel.
-
-func (l link) Remove(m *member.Member)            { l.r.remove(m) }
-func (l link) SetAway(m *member.Member)           { l.r.setAway(m) }
-func (l link) Kick(m rooms.Member, reason string) { l.r.api.Kick(m, reason) }
-func (l link) SendHeld()                          { l.r.sendHeld() }
 
 // For package retry.
 
@@ -42,11 +33,6 @@ func (l link) CreatedByPlayer(id wire.MemberID, settings []byte) {
 	l.r.seating.SetCreator(id, settings)
 }
 func (l link) CreatedByTransfer(request wire.Instance) { l.r.ownTravel().CreatedBy(request) }
-
-// For package admit.
-
-func (l link) Retry(p Port, a peer.Attach, v *admit.Verdict) { l.r.attach(p, a, v) }
-func (l link) Dismiss(p Port, a peer.Attach, e *wire.Error)  { l.r.refuseNew(p, a, e) }
 
 // For package record.
 
@@ -71,16 +57,11 @@ func (l link) Fill(b *checkpoint.Body) {
 
 func (l link) SentTime(m *member.Member) time.Time { return l.r.outage.SentTime(m) }
 
-func (l link) Lag(m *member.Member) (rtt, rewind time.Duration) {
-	r := l.r
-	if r.lag != nil {
-		return r.lag.RTT(m.WireID), r.lag.Rewind(m)
+func (l link) Lag(m *member.Member) (rtt, rewind time.Duration, measured bool) {
+	if l.r.lag == nil {
+		return 0, 0, false
 	}
-	if !r.lagWarned {
-		r.lagWarned = true
-		r.env.Log.Warn("rooms.RTT and rooms.ViewTime have no effect: set Kind.MaxRewind")
-	}
-	return 0, 0
+	return l.r.lag.RTT(m.WireID), l.r.lag.Rewind(m), true
 }
 
 func (l link) Now() time.Time { return l.r.calls.Now() }

@@ -78,7 +78,7 @@ var storedNeeds = []func(b *checkpoint.Body, journal [][]byte) part.Needs{
 func (r *Room) openParts(cfg *Config) (err error) {
 	e, members := &r.env, &r.members
 	members.Open(e, link{r})
-	r.api = handlerRoom{API: members.API(), Set: &r.timers, Seating: &r.seating, r: r}
+	r.api = handlerRoom{Basics: e.Basics(), API: members.API(), Set: &r.timers, Seating: &r.seating, r: r}
 	r.calls = call.New(e, members, call.Config{Room: &r.api, Watcher: cfg.Calls, Survived: cfg.Survived, Cooldowns: cfg.Cooldowns})
 	if e.Share, err = r.calls.Game.MakeShared(e.Kind); err != nil {
 		return err
@@ -116,7 +116,7 @@ func (r *Room) ownMail() *messaging.Part {
 	if r.mail == nil {
 		r.mail = messaging.New(&r.env, &r.calls, &r.members, messaging.Config{
 			Offers: func() messaging.Offers { return r.ownTravel() }, Retry: &r.retry, Responses: &r.responses,
-			Ending: &r.ending, Lifetime: &r.lifetime, Users: &r.seating, AwaitsMessage: r.awaitsMessage,
+			Ending: &r.ending, Lifetime: &r.lifetime, Users: &r.seating, AwaitsMessage: r.seating.AwaitsMessage(),
 		})
 	}
 	return r.mail
@@ -125,7 +125,8 @@ func (r *Room) ownMail() *messaging.Part {
 func (r *Room) ownTravel() *travel.Part {
 	if r.travel == nil {
 		cfg := travel.Config{
-			Room: link{r}, Seating: &r.seating, Responses: &r.responses, Retry: &r.retry, Receipts: &r.commands,
+			Remove: r.remove, SetAway: r.setAway, Kick: r.api.Kick, SendHeld: r.sendHeld,
+			Seating: &r.seating, Responses: &r.responses, Retry: &r.retry, Receipts: &r.commands,
 			Messages: r.ownMail, Admissions: func() *admit.Queue { return r.ownAdmitting().queue },
 		}
 		if r.from != nil {
@@ -138,7 +139,7 @@ func (r *Room) ownTravel() *travel.Part {
 
 func (r *Room) ownAdmitting() *admitting {
 	if r.admitting == nil {
-		r.admitting = newAdmitting(&r.env, &r.members, &r.seating, link{r})
+		r.admitting = newAdmitting(&r.env, &r.members, &r.seating, r.attach, r.refuseNew)
 	}
 	return r.admitting
 }

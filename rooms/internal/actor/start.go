@@ -99,7 +99,9 @@ func (r *Room) load() error {
 	if from.stored.Body == nil {
 		r.seating.InitLabels(maps.Clone(from.Labels))
 		r.seating.SetAccess(from.Access)
-		r.awaitsMessage = from.ByMessage && creator.ByMessage(e.Kind) && len(e.Kind.Names) == 0
+		if from.ByMessage && creator.ByMessage(e.Kind) && len(e.Kind.Names) == 0 {
+			r.seating.AwaitMessage()
+		}
 	} else if err := r.restore(from.stored.Body); err != nil {
 		return fmt.Errorf("restore checkpoint: %w", err)
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
-	"github.com/limpet-games/limpet/rooms/internal/actor/game"
 	"github.com/limpet-games/limpet/rooms/internal/actor/poison"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 )
@@ -134,9 +133,8 @@ func TestBuildWithoutAReplyRouteIsFound(t *testing.T) {
 			for _, k := range kinds {
 				b.run(k)
 			}
-			var got game.Losses
-			b.AddUnrouted(&got)
-			if err := b.CheckReplies(); got.String() != lost || (err == nil) != (lost == "") {
+			got := b.Unrouted()
+			if err := b.Unrouted().OfReplies(); got.String() != lost || (err == nil) != (lost == "") {
 				t.Errorf("%s: lost %q, error %v; want %q", name, got, err, lost)
 			}
 		}
@@ -168,7 +166,7 @@ func TestOutcomeWaitsForItsRoute(t *testing.T) {
 			b.refuse()
 			for range 2 {
 				b.live()
-				if next := b.retry.Next(); b.Failure() != nil || b.CheckReplies() == nil || !next.After(b.now) {
+				if next := b.retry.Next(); b.Failure() != nil || b.Unrouted().OfReplies() == nil || !next.After(b.now) {
 					t.Fatalf("%s: failure %v, kept %+v until %v", name, b.Failure(), b.Retry().Calls(), next)
 				}
 				b.run(payer(routes))
@@ -209,8 +207,7 @@ func TestUndeliverableMessages(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, v := range creditVersions() {
-		var lost game.Losses
-		r.AddUnrouted(&lost)
+		lost := r.Unrouted()
 		r.mail.AddUndeliverable(&lost, map[string]rooms.Kind{"bank": {Routes: v.messages}})
 		if lost.String() != v.lost {
 			t.Errorf("%s: lost %q, want %q", name, lost, v.lost)

@@ -48,7 +48,8 @@ func (s *Body) ExportRuntime(at time.Time) json.RawMessage {
 // Body returns a checkpoint that has only x, as if its room had been unloaded.
 func (x Runtime) Body() *Body {
 	s := &Body{Format: ExtendedFormat, Stopped: true, Labels: x.Labels, Locked: x.Locked, Private: x.Private}
-	if s.Seating.Max = x.Seats; x.Tickets {
+	s.Seating.Max = x.Seats
+	if x.Tickets {
 		s.Seating.Access = creator.Ticketed
 	}
 	for _, id := range slices.Sorted(maps.Keys(x.Members)) {

@@ -332,7 +332,8 @@ func Decode(number uint64, b []byte) (Entry, error) {
 		if isFailed {
 			e.Failed = &failed
 		}
-		if e.Data = r.Rest("answer", rooms.MaxTaskBytes); e.Count == 0 && len(e.Data) >= 2 && Kind(e.Data[0]) >= firstOptional {
+		e.Data = r.Rest("answer", rooms.MaxTaskBytes)
+		if e.Count == 0 && len(e.Data) >= 2 && Kind(e.Data[0]) >= firstOptional {
 			e.Kind, e.Flag, e.Data = Kind(e.Data[0]), e.Data[1] == 1, e.Data[2:]
 		}
 	case Join, Attach, Input, Skip, Leave:

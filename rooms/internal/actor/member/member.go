@@ -57,8 +57,8 @@ type Record struct {
 type Timing interface {
 	// Now returns the handler's time.
 	Now() time.Time
-	// Lag returns a member's round-trip time, and how far its view lies before Now.
-	Lag(*Member) (rtt, rewind time.Duration)
+	// Lag returns a member's round-trip time, and how far its view lies before Now, if the room measures them.
+	Lag(*Member) (rtt, rewind time.Duration, measured bool)
 	SentTime(*Member) time.Time
 }
 
@@ -139,15 +139,26 @@ func (m *Member) LedFrom() string {
 	return ""
 }
 
+// lag is Timing.Lag, but warns once if the room measures nothing.
+func (m *Member) lag() (rtt, rewind time.Duration) {
+	r := m.out.roster
+	rtt, rewind, measured := r.timing.Lag(m)
+	if !measured && !r.lagWarned {
+		r.lagWarned = true
+		r.env.Log.Warn("rooms.RTT and rooms.ViewTime have no effect: set Kind.MaxRewind")
+	}
+	return rtt, rewind
+}
+
 // RTT implements rooms.RTT.
 func (m *Member) RTT() time.Duration {
-	rtt, _ := m.out.roster.timing.Lag(m)
+	rtt, _ := m.lag()
 	return rtt
 }
 
 // ViewTime implements rooms.ViewTime.
 func (m *Member) ViewTime() time.Time {
-	_, rewind := m.out.roster.timing.Lag(m)
+	_, rewind := m.lag()
 	return m.out.roster.timing.Now().Add(-rewind)
 }
 

@@ -15,7 +15,8 @@ func (o *Output) Position(m *Member, a peer.Attach) (at wire.Attach, missed int)
 	switch {
 	case a.Why == peer.WhyJoin, a.At == (wire.Position{}) && o.roster.Transit.In.IsNewcomer(m.WireID):
 		// Join has run, but the client has seen nothing: the response was lost, or a transfer is arriving.
-		if at.How = wire.HowJoined; m.Joined >= o.log.Floor() {
+		at.How = wire.HowJoined
+		if m.Joined >= o.log.Floor() {
 			at.Seq, missed = m.Joined, o.log.Addressed(m.WireID, m.Joined)
 		} else if m.Count() > 0 {
 			at.From, at.To = m.Joined+1, o.env.Seq

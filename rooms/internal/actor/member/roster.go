@@ -19,15 +19,16 @@ type Roster struct {
 	Out     Output
 	Transit *Transit // read-only until package travel replaces it
 
-	env     *env.Env
-	timing  Timing
-	byID    map[wire.MemberID]*Member
-	order   []*Member // in join order; may contain removed members
-	holes   int32     // number of removed members in order
-	changes uint32    // see Changes
-	resized bool      // see TakeResized
-	away    awayList
-	past    *past // nil until needed
+	env       *env.Env
+	timing    Timing
+	byID      map[wire.MemberID]*Member
+	order     []*Member // in join order; may contain removed members
+	holes     int32     // number of removed members in order
+	changes   uint32    // see Changes
+	resized   bool      // see TakeResized
+	lagWarned bool
+	away      awayList
+	past      *past // nil until needed
 
 	tabs      map[string][]*Member   // the members of each user; nil until AllBut needs it
 	takenOver map[wire.MemberID]bool // members that a new client has taken over in this instance; nil until needed

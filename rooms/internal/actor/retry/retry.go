@@ -153,7 +153,8 @@ func (f *Part) FitsReply(e *mail.Event) bool { return f.Fits(rooms.MaxMessageByt
 func (f *Part) Keep(p poison.ID, d checkpoint.Delivery, tried bool) {
 	id := xxhash.Sum64(fmt.Append(nil, p))>>11 | 1 // it fits a JSON number
 	f.list().Add(f.env.Clock.Now, &failed.Call{ID: id, Method: d.Kind.String(), Name: stream.Reason(d.Name), Args: checkpoint.MustEncode(&d)}, tried)
-	f.env.Log.Warn("handler call is kept for a retry; see limpet failed", slog.String("call", d.Kind.String()), slog.String("name", stream.Reason(d.Name)))
+	f.env.Log.Warn("handler call is kept for a retry; see limpet failed", slog.String("call", d.Kind.String()),
+		slog.String("name", stream.Reason(d.Name)))
 	if err := game.ReplyMisfits(f.env.Kind, d.Shape, d.Sent).OfReplies(); err != nil {
 		f.env.Log.Warn("outcome waits for another build", slog.Any("error", err))
 	}

@@ -66,3 +66,9 @@ func (s *Seating) MayBeFor(a *peer.Attach) bool {
 	}
 	return a.Why == peer.WhyJoin && !peer.IsSpectator(a.Member)
 }
+
+// AwaitMessage notes that a message has asked for the new room, and that other messages must not overtake it.
+func (s *Seating) AwaitMessage() { s.awaitsMessage = true }
+
+// AwaitsMessage reports whether AwaitMessage was called.
+func (s *Seating) AwaitsMessage() bool { return s.awaitsMessage }

@@ -23,11 +23,12 @@ type Seating struct {
 	env     *env.Env
 	members *member.Roster
 
-	labels  map[string]string
-	locked  bool
-	private bool
-	changed bool  // see Listing.Changed
-	rare    *rare // nil until needed
+	labels        map[string]string
+	locked        bool
+	private       bool
+	changed       bool // see Listing.Changed
+	awaitsMessage bool
+	rare          *rare // nil until needed
 }
 
 // rare is what most rooms do without.

@@ -175,7 +175,7 @@ func (p *Part) joinGroup(e *mail.Event, g *joiningGroup) ([]byte, error) {
 		g.members = append(g.members, m)
 		err := p.join(m, e.Peer.Room, x.Data, admitted[x.ID])
 		if err != nil && !m.Gone() {
-			p.cfg.Room.Remove(m)
+			p.cfg.Remove(m)
 		}
 		if err != nil {
 			g.err, g.refused = err, x.ID
@@ -211,7 +211,7 @@ func (p *Part) addNewcomer(x transfer.GroupMember, claims []byte, n membership.N
 	m.Gen, m.Proved = n.FirstGeneration(), n.FirstGeneration()
 	p.members.Add(m)
 	p.cfg.Seating.NoteSeat(m)
-	p.cfg.Room.SetAway(m)
+	p.cfg.SetAway(m)
 	return m
 }
 
@@ -239,7 +239,7 @@ func (p *Part) returnGroup(g *joiningGroup) {
 	for _, m := range g.members {
 		n := membership.Number(m.Gen) // it has had no connection
 		if !m.Gone() {
-			p.cfg.Room.Remove(m)
+			p.cfg.Remove(m)
 			left = append(left, m)
 		} else if p.transit.Out.SendsOn(transfer.Member{ID: m.WireID, Stay: n}) { // its join has started a lead
 			p.transit.Out.Drop(m.WireID)

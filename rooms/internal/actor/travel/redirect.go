@@ -24,7 +24,7 @@ func (p *Part) Redirect(port stream.Port, a peer.Attach) {
 		p.members.Out.ForgetHeld(port, w)
 		port.Send(peer.KindAttached, peer.AppendAttached(nil, w, p.env.Describe(p.members.Out.DepartedPosition(&a))), nil)
 		p.members.Out.HoldRedirectAt(port, w, t)
-		p.cfg.Room.SendHeld()
+		p.cfg.SendHeld()
 	case !t.Open():
 		stream.Refuse(port, a, stream.Busy("the next room is being prepared"))
 	case last >= 0:

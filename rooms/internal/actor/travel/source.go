@@ -158,7 +158,7 @@ func (p *Part) depart(t *transfer.Redirect, members []*member.Member) {
 			t.Departed = append(t.Departed, transfer.LastInputs{ID: m.WireID, Instance: bytes.Clone(m.Instance[:]), Applied: m.Applied, Count: m.Count()})
 		}
 		p.transit.In.RememberTransfer(m.WireID, m.Gen, t.Members[i].Stay)
-		p.cfg.Room.Remove(m)
+		p.cfg.Remove(m)
 	}
 }
 
@@ -179,7 +179,7 @@ func (p source) Depart(t *transfer.Redirect) (left []rooms.Member) {
 	return left
 }
 
-func (p source) SendHeld() { p.cfg.Room.SendHeld() }
+func (p source) SendHeld() { p.cfg.SendHeld() }
 
 // Rejected reports the target's rejection to the members as a kick.
 func (p source) Rejected(t *transfer.Redirect, ids []wire.MemberID, reason string) {
@@ -226,7 +226,7 @@ func (p source) Stay(ids []wire.MemberID, kicks []transfer.Kick) {
 	}
 	for _, k := range kicks {
 		if m := p.members.Get(k.ID); m != nil && p.env.Runs() {
-			p.cfg.Room.Kick(m, k.Text)
+			p.cfg.Kick(m, k.Text)
 		}
 	}
 }

@@ -14,7 +14,8 @@ import (
 // ReserveSeats reserves seats for the members of another room's request. For a
 // repeated request, it reports which are no longer expected. The response is valid
 // once the promise is durable. closed returns the error of a closed room.
-func (p *Part) ReserveSeats(from wire.RoomID, o transfer.SeatRequest, closed func() *wire.Error) (a transfer.SeatResponse, saved commit.Promise, err error) {
+func (p *Part) ReserveSeats(from wire.RoomID, o transfer.SeatRequest, closed func() *wire.Error,
+) (a transfer.SeatResponse, saved commit.Promise, err error) {
 	switch {
 	case p.env.Failure != nil:
 		return a, saved, wire.Refuse(wire.CodeBusy, "the room has failed")
@@ -36,7 +37,7 @@ func (p *Part) ReserveSeats(from wire.RoomID, o transfer.SeatRequest, closed fun
 		return a, saved, stream.Busy("the room is closing")
 	default:
 		a, saved = p.transit.In.Reserve(p.env.Clock.Wall, from, &o)
-		p.cfg.Room.SendHeld()
+		p.cfg.SendHeld()
 	}
 	a.Incarnation, a.Epoch = p.env.Incarnation, p.env.Epoch
 	return a, saved, nil

@@ -26,20 +26,13 @@ import (
 	"github.com/limpet-games/limpet/wire"
 )
 
-// Room is what a Part needs of its room.
-type Room interface {
-	// Remove removes a member without calling the handler.
-	Remove(*member.Member)
-	// SetAway starts the grace period of a member that is not bound.
-	SetAway(*member.Member)
-	Kick(m rooms.Member, reason string)
-	// SendHeld sends what has waited for the store, or for a transfer.
-	SendHeld()
-}
-
-// Config has what a Part needs of the room's other parts.
+// Config has what a Part needs of its room and the other parts.
 type Config struct {
-	Room       Room
+	Remove   func(*member.Member) // without calling the handler
+	SetAway  func(*member.Member) // starts the grace period of a member that is not bound
+	Kick     func(m rooms.Member, reason string)
+	SendHeld func() // sends what has waited for the store, or for a transfer
+
 	Seating    *seating.Seating
 	Responses  *request.Responses
 	Retry      *retry.Part // gets the results of transfers
@@ -93,7 +86,7 @@ func (p *Part) Flush() {
 	for p.env.Failure == nil && p.transit.Out.FailAbandoned() {
 	}
 	if p.transit.Out.Confirmed() {
-		p.cfg.Room.SendHeld()
+		p.cfg.SendHeld()
 	}
 }
 

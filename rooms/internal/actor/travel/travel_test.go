@@ -14,7 +14,7 @@ import (
 func TestSeatsOfALeadAreReservedUpToTheLimitAndSaved(t *testing.T) {
 	open := func() (*parttest.Bed, *Part) {
 		b := parttest.New(t, rooms.Kind{MaxMembers: 2}, rooms.Base{})
-		cfg := Config{Room: quiet{}, Seating: new(seating.New(b.Env, b.Members)), Receipts: quiet{}, LoadedAt: parttest.Start}
+		cfg := Config{SendHeld: func() {}, Seating: new(seating.New(b.Env, b.Members)), Receipts: noReceipts{}, LoadedAt: parttest.Start}
 		return b, New(b.Env, b.Calls, b.Members, cfg)
 	}
 	b, p := open()
@@ -29,8 +29,6 @@ func TestSeatsOfALeadAreReservedUpToTheLimitAndSaved(t *testing.T) {
 	}
 }
 
-// quiet is a Room that has nothing to send, and no receipts.
-type quiet struct{ Room }
+type noReceipts struct{}
 
-func (quiet) SendHeld()                     {}
-func (quiet) HasReceipt(wire.Instance) bool { return false }
+func (noReceipts) HasReceipt(wire.Instance) bool { return false }

@@ -191,7 +191,7 @@ func loadRoom(kinds map[string]rooms.Kind, shifts declared.Shifts, room wire.Roo
 			if err == nil {
 				err = a.Game().CheckOlder()
 			}
-			a.AddUnrouted(&lost)
+			lost.Add(&k, a.Unrouted()...)
 			a.Mail().AddUndeliverable(&lost, kinds)
 			if r.Version == k.StateVersion || l.Data == nil { // otherwise Upgrade has converted the values
 				for _, name := range shifts.FindIn(a.Game().State) {
