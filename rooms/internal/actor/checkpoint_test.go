@@ -33,7 +33,7 @@ func full(t testing.TB) *stage {
 	st.API().SetLocked(true)
 	st.API().SetPrivate(true)
 	st.API().Rand().Uint64()
-	st.calls.Poison.Add(poison.ID{1, wire.Instance{1}, 9})
+	st.calls.Poison.Add(poison.ID{Member: 1, Instance: wire.Instance{1}, N: 9})
 	return st
 }
 

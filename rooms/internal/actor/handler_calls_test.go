@@ -22,13 +22,13 @@ func TestPanicsEndTheRoom(t *testing.T) {
 		poison *poison.ID
 	}{
 		{"input", func(s *script) { s.input = func(rooms.Room, rooms.Member, []byte) { panic("boom") } },
-			func(st *stage) { st.input(st.a, 1, 1, 1, "x") }, &poison.ID{1, wire.Instance{1}, 1}},
+			func(st *stage) { st.input(st.a, 1, 1, 1, "x") }, &poison.ID{Member: 1, Instance: wire.Instance{1}, N: 1}},
 		{"leave", func(s *script) { s.leave = func(rooms.Room, rooms.Member, rooms.Reason) { panic("boom") } },
-			func(st *stage) { st.Leave(st.now, st.a, who, 1) }, &poison.ID{1, wire.Instance{1}, 1}},
+			func(st *stage) { st.Leave(st.now, st.a, who, 1) }, &poison.ID{Member: 1, Instance: wire.Instance{1}, N: 1}},
 		{"leave by a kick", func(s *script) {
 			s.leave = func(rooms.Room, rooms.Member, rooms.Reason) { panic("boom") }
 			s.input = func(r rooms.Room, _ rooms.Member, _ []byte) { r.Kick(r.Member(2), "") }
-		}, func(st *stage) { st.input(st.a, 1, 1, 1, "x") }, &poison.ID{1, wire.Instance{1}, 1}},
+		}, func(st *stage) { st.input(st.a, 1, 1, 1, "x") }, &poison.ID{Member: 1, Instance: wire.Instance{1}, N: 1}},
 		{"join", func(s *script) { s.join = func(rooms.Room, rooms.Member, []byte) error { panic("boom") } },
 			func(st *stage) { st.attach(st.a, 7, 1, peer.WhyJoin, wire.Position{}) }, &poison.ID{Member: 7}},
 		{"sync of a new member", func(s *script) { s.sync = func(rooms.Room, rooms.Member) { panic("boom") } },
@@ -79,7 +79,7 @@ func TestPoisonedInputIsPassedOver(t *testing.T) {
 	st.joins(st.a, 1, 2)
 	body := st.saves()
 	poisoned := func(c *Config) {
-		c.Poisoned = []poison.ID{{1, wire.Instance{1}, 2}, {Member: 7}, {2, wire.Instance{2}, 1}}
+		c.Poisoned = []poison.ID{{Member: 1, Instance: wire.Instance{1}, N: 2}, {Member: 7}, {Member: 2, Instance: wire.Instance{2}, N: 1}}
 	}
 	next := st.again(body, &script{}, poisoned)
 	if !next.Urgent() {
