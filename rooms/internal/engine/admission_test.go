@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -17,7 +18,6 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/judge"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/admit"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -79,7 +79,13 @@ func forBouncers(t *testing.T, change func(*rooms.Kind), test func(*testing.T, *
 			synctest.Test(t, func(t *testing.T) {
 				b := &bouncer{t: t, release: make(chan struct{})}
 				defer close(b.release)
-				k := methods.Admitting(rooms.Kind{Name: "bouncer", New: func() rooms.Handler { return &bouncerRoom{b: b} }, Durability: d, CreatedBy: rooms.Clients}, b.admit)
+				k := rooms.Kind{Name: "bouncer", New: func() rooms.Handler { return &bouncerRoom{b: b} }, Durability: d, CreatedBy: rooms.Clients}
+				k.Routes = append(slices.Clone(messengerRoutes), rooms.OnAdmit(b.admit, func(h rooms.Handler, r rooms.Room, m rooms.Member, data, _ []byte) error {
+					if h, ok := h.(*bouncerRoom); ok {
+						return h.Join(r, m, data)
+					}
+					return nil
+				}))
 				if change != nil {
 					change(&k)
 				}

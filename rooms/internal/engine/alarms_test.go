@@ -27,7 +27,7 @@ type ringer struct {
 	onStop time.Duration
 }
 
-func (g *ringer) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (g *ringer) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	what, text, _ := strings.Cut(string(data), " ")
 	switch d, _ := time.ParseDuration(text); what {
 	case "alarm":
@@ -39,8 +39,9 @@ func (g *ringer) Input(r rooms.Room, m rooms.Member, data []byte) {
 	case "on-stop":
 		g.onStop = d
 	default:
-		g.tally.Input(r, m, data)
+		_ = g.tally.Input(r, m, data)
 	}
+	return nil
 }
 
 func (g *ringer) set(r rooms.Room, d time.Duration) {

@@ -102,13 +102,20 @@ type mailer struct {
 }
 
 func (m *mailer) State() any { return &m.state }
-func (m *mailer) Input(r rooms.Room, _ rooms.Member, data []byte) {
+func (m *mailer) Input(r rooms.Room, _ rooms.Member, data []byte) error {
 	_ = rooms.Send(r, "tally/other", data)
+	return nil
 }
 
 type tickingMailer struct{ mailer }
 
 func (*tickingMailer) Tick(rooms.Room, time.Duration) {}
+
+// anyMailer is a mailer with or without ticks.
+type anyMailer interface {
+	rooms.Handler
+	Input(rooms.Room, rooms.Member, []byte) error
+}
 
 func TestEarlyCheckpointsArePaced(t *testing.T) {
 	for name, tc := range map[string]struct {
@@ -122,6 +129,7 @@ func TestEarlyCheckpointsArePaced(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c := newTaskCluster(t, rooms.Checkpoint(time.Second))
 			c.kind.New = func() rooms.Handler { return tc.handler }
+			c.kind.Routes = []rooms.Route{rooms.OnInput(anyMailer.Input)}
 			h := c.start("a#1")
 			_, p, _ := joined(t, h.node, "tally/one")
 			var saves atomic.Int32

@@ -27,19 +27,20 @@ func (g *gossip) Tick(r rooms.Room, _ time.Duration) {
 	}
 }
 
-func (g *gossip) Input(r rooms.Room, m rooms.Member, name []byte) {
+func (g *gossip) Input(r rooms.Room, m rooms.Member, name []byte) error {
 	_ = rooms.Transfer(r, rooms.To{Kind: r.Kind(), Name: string(name)}, m) // they wait for the redirect
+	return nil
 }
 
 func (g *gossip) Request(r rooms.Room, _ rooms.Member, _ []byte) ([]byte, error) {
 	return nil, rooms.Send(r, "tally/b", []byte(rooms.Defer(r)))
 }
 
-func (*gossip) Receive(rooms.Room, rooms.Message) ([]byte, error) { return nil, nil }
+func (*gossip) Receive(rooms.Room, string, []byte) ([]byte, error) { return nil, nil }
 
-func (*gossip) Reply(r rooms.Room, sent rooms.Message, _ []byte, err error) {
-	if len(sent.Data) > 0 {
-		_ = rooms.Respond(r, rooms.ResponseID(sent.Data), nil, err) // they wait for the response
+func (*gossip) Reply(r rooms.Room, _ string, payload []byte, _ []byte, err error) {
+	if len(payload) > 0 {
+		_ = rooms.Respond(r, rooms.ResponseID(payload), nil, err) // they wait for the response
 	}
 }
 
@@ -58,6 +59,7 @@ func withGossip(t *testing.T, load float64, test func(*testing.T, *gossipCluster
 	synctest.Test(t, func(t *testing.T) {
 		c := &gossipCluster{messageCluster: &messageCluster{taskCluster: newTaskCluster(t, rooms.Checkpoint(5*time.Second)), cpuLoad: load}}
 		c.kind.New, c.kind.Tasks, c.kind.EmptyAfter = func() rooms.Handler { return &gossip{chats: &c.chats} }, nil, time.Hour
+		c.kind.Routes = messengerRoutes
 		c.startHost()
 		c.host.intercept(func(op string, do func()) error {
 			if op == "Save" {

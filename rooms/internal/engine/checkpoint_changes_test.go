@@ -22,7 +22,6 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/test/support/memstore"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -345,7 +344,10 @@ type canvasState struct {
 
 func (c *canvas) State() any { return &c.state }
 
-func (c *canvas) Input(_ rooms.Room, _ rooms.Member, data []byte) { c.state.paint(string(data)) }
+func (c *canvas) Input(_ rooms.Room, _ rooms.Member, data []byte) error {
+	c.state.paint(string(data))
+	return nil
+}
 
 func (s *canvasState) paint(input string) {
 	var seed [32]byte
@@ -373,7 +375,7 @@ func TestFullCanvasSurvivesACrashAndAMigration(t *testing.T) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		var last *canvas
-		k := methods.Routed(rooms.Kind{Name: "canvas", New: func() rooms.Handler { last = new(canvas); return last }, Durability: rooms.Checkpoint(time.Second)})
+		k := rooms.Kind{Name: "canvas", New: func() rooms.Handler { last = new(canvas); return last }, Routes: []rooms.Route{rooms.OnInput((*canvas).Input)}, Durability: rooms.Checkpoint(time.Second)}
 		const room wire.RoomID = "canvas/one"
 		mem := newMemStore()
 		var want canvasState

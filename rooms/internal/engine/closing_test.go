@@ -14,6 +14,7 @@ func TestShutdownDuringACloseLogsNoFailedSave(t *testing.T) {
 	forDurableKinds(t, func(t *testing.T, c *taskCluster) {
 		var log bytes.Buffer
 		c.kind.New = func() rooms.Handler { return new(messenger) }
+		c.kind.Routes = messengerRoutes
 		h := c.start("h#1", func(cfg *Config) { cfg.Log = zerolog.New(zerolog.SyncWriter(&log)).Level(zerolog.ErrorLevel) })
 		closed := make(chan struct{})
 		h.intercept(func(op string, do func()) error {

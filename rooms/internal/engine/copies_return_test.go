@@ -25,6 +25,7 @@ func TestHandoverKeepsACopy(t *testing.T) {
 		w := newHandedOver(t, k)
 		stateless := k
 		stateless.New = func() rooms.Handler { return rooms.Base{} }
+		stateless.Routes = nil
 		n := w.next(t, true, stateless)
 		if rep, _ := n.Handover.Adoption(); rep.Shared != 1 || n.Supervisor.Failures().Lost != 1 {
 			t.Errorf("adoption is %+v, with failures %+v", rep, n.Supervisor.Failures())

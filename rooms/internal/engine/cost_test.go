@@ -23,7 +23,6 @@ import (
 	"github.com/limpet-games/limpet/internal/ops/health"
 	"github.com/limpet-games/limpet/internal/ops/query"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -33,18 +32,19 @@ type dawdler struct {
 	takes time.Duration
 }
 
-func (g *dawdler) Input(_ rooms.Room, _ rooms.Member, data []byte) {
+func (g *dawdler) Input(_ rooms.Room, _ rooms.Member, data []byte) error {
 	if string(data) == "slow input" {
 		time.Sleep(10 * time.Millisecond)
-		return
+		return nil
 	}
 	if string(data) == "grow" {
 		g.state.Pad = append(g.state.Pad, make([]byte, 3000)...)
 		_, _ = rand.Read(g.state.Pad) // so that it does not compress
-		return
+		return nil
 	}
 	g.takes, _ = time.ParseDuration(string(data))
 	g.state.Pad = make([]byte, 5000)
+	return nil
 }
 
 func (g *dawdler) Tick(r rooms.Room, _ time.Duration) {
@@ -83,7 +83,7 @@ func startWatched(t *testing.T, d rooms.Durability) *watched {
 			return ctx.Err()
 		}
 	})
-	cfg := testConfig(store, "a#1", []rooms.Kind{methods.Routed(rooms.Kind{Name: "reef", TickRate: 20, Durability: d, New: func() rooms.Handler { return &dawdler{} }})})
+	cfg := testConfig(store, "a#1", []rooms.Kind{{Name: "reef", TickRate: 20, Durability: d, New: func() rooms.Handler { return &dawdler{} }, Routes: tallyRoutes}})
 	cfg.Metrics, cfg.History, cfg.CheckpointBytes = w.metrics, w.events, 1<<20
 	w.node = startWith(t, v, cfg)
 	for i := range 3 {

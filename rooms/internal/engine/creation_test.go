@@ -12,7 +12,6 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/engine/claimer"
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
 	"github.com/limpet-games/limpet/snapshot"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -41,7 +40,7 @@ func (d *door) Join(_ rooms.Room, m rooms.Member, _ []byte) error {
 }
 
 func doorKind(d rooms.Durability) rooms.Kind {
-	return methods.Routed(rooms.Kind{Name: "door", New: func() rooms.Handler { return &door{} }, Durability: d})
+	return rooms.Kind{Name: "door", New: func() rooms.Handler { return &door{} }, Routes: tallyRoutes, Durability: d}
 }
 
 const doorRoom = "door/a"

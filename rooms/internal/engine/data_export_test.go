@@ -19,6 +19,7 @@ import (
 func TestExportWithoutStateHasItsReason(t *testing.T) {
 	forDurableKinds(t, func(t *testing.T, c *taskCluster) {
 		c.kind.New = func() rooms.Handler { return rooms.Base{} }
+		c.kind.Routes = nil
 		h := c.start("a#1")
 		activate(t, h.Host, "tally/one", wire.ModeCreate, 0)
 		if _, err := h.admin().Export(t.Context(), api.ExportOrder{Room: "tally/one"}); reason.Of(err) != reason.NoState {

@@ -11,7 +11,6 @@ import (
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -34,11 +33,11 @@ func (e *easel) State() any                                   { return &e.state 
 func (e *easel) Start(rooms.Room, rooms.Start)                { e.state.Starts++ }
 func (e *easel) Leave(rooms.Room, rooms.Member, rooms.Reason) { e.left.Add(1) }
 
-func (e *easel) Input(r rooms.Room, _ rooms.Member, data []byte) {
+func (e *easel) Input(r rooms.Room, _ rooms.Member, data []byte) error {
 	switch what, _, _ := strings.Cut(string(data), " "); what {
 	case "cursor":
 		r.All().Ephemeral(data)
-		return
+		return nil
 	case "fill":
 		e.state.Paint = make([]byte, len(data)<<10)
 		for i := range e.state.Paint {
@@ -49,10 +48,11 @@ func (e *easel) Input(r rooms.Room, _ rooms.Member, data []byte) {
 	}
 	e.state.Strokes++
 	r.All().Ephemeral(data)
+	return nil
 }
 
 func (e *easel) Request(r rooms.Room, m rooms.Member, data []byte) ([]byte, error) {
-	e.Input(r, m, data)
+	_ = e.Input(r, m, data)
 	return data, nil
 }
 
@@ -60,13 +60,21 @@ type tickingEasel struct{ *easel }
 
 func (tickingEasel) Tick(r rooms.Room, _ time.Duration) { r.All().Ephemeral([]byte("tick")) }
 
+// anyEasel is an easel with or without ticks.
+type anyEasel interface {
+	rooms.Handler
+	Input(rooms.Room, rooms.Member, []byte) error
+	Request(rooms.Room, rooms.Member, []byte) ([]byte, error)
+}
+
 func easelKind(ticks bool, left *atomic.Int32) rooms.Kind {
-	return methods.Routed(rooms.Kind{Name: "easel", Grace: 2 * time.Second, New: func() rooms.Handler {
+	routes := []rooms.Route{rooms.OnInput(anyEasel.Input), rooms.OnRequest(anyEasel.Request)}
+	return rooms.Kind{Name: "easel", Grace: 2 * time.Second, Routes: routes, New: func() rooms.Handler {
 		if ticks {
 			return tickingEasel{&easel{left: left}}
 		}
 		return &easel{left: left}
-	}})
+	}}
 }
 
 // shown counts the messages with a payload.

@@ -14,11 +14,11 @@ import (
 // waiter waits for durability as often as it is told.
 type waiter struct{ tally }
 
-func (w *waiter) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (w *waiter) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	n, called := 0, 0
 	if _, err := fmt.Sscanf(string(data), "wait %d", &n); err != nil {
-		w.tally.Input(r, m, data)
-		return
+		_ = w.tally.Input(r, m, data)
+		return nil
 	}
 	for range n {
 		r.Durable(func() {
@@ -27,6 +27,7 @@ func (w *waiter) Input(r rooms.Room, m rooms.Member, data []byte) {
 			}
 		})
 	}
+	return nil
 }
 
 // Code that waits once too often fails on that input, which is passed over when

@@ -56,13 +56,14 @@ func TestPanicRestartsOnlyItsRoom(t *testing.T) {
 // quitter ends its goroutine on the input "exit", and starts a task on any other.
 type quitter struct{ tally }
 
-func (*quitter) Input(r rooms.Room, _ rooms.Member, data []byte) {
+func (*quitter) Input(r rooms.Room, _ rooms.Member, data []byte) error {
 	if string(data) == "exit" {
 		runtime.Goexit()
 	}
 	if err := rooms.RunTask(r, "quit", nil); err != nil {
 		panic(err)
 	}
+	return nil
 }
 
 func TestGoexitCountsAsAPanic(t *testing.T) {
@@ -322,7 +323,7 @@ func TestShutdownGivesUpOnAStuckRoom(t *testing.T) {
 	v := newView(newMemStore())
 	cfg := testConfig(v, "a#1", []rooms.Kind{k})
 	cfg.SaveTimeout = 10 * time.Millisecond
-	h, err := newRouted(cfg)
+	h, err := newManaged(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -76,7 +76,7 @@ func (w *handedOver) waitInVain(t *testing.T, k rooms.Kind) {
 	v.fail(errDown)
 	cfg := testConfig(v, "a#0000000000000008", []rooms.Kind{k})
 	cfg.Shared, cfg.SaveTimeout = w.path, 100*time.Millisecond
-	h, err := newRouted(cfg)
+	h, err := newManaged(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // tally is a room that keeps every input in its state and tells it to all.
@@ -13,6 +12,15 @@ type tally struct {
 	state tallyState
 	hold  chan struct{} // inputs "hold" wait for it
 }
+
+// anyTally is a tally, or another handler with a join and raw inputs.
+type anyTally interface {
+	rooms.Handler
+	Join(rooms.Room, rooms.Member, []byte) error
+	Input(rooms.Room, rooms.Member, []byte) error
+}
+
+var tallyRoutes = []rooms.Route{rooms.OnJoin(anyTally.Join), rooms.OnInput(anyTally.Input)}
 
 type tallyState struct {
 	Got   []string // MEMBERLESS inputs in the order of the room
@@ -29,16 +37,16 @@ func (g *tally) Join(_ rooms.Room, _ rooms.Member, data []byte) error {
 	return nil
 }
 
-func (g *tally) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (g *tally) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	switch what, _, _ := strings.Cut(string(data), " "); what {
 	case "panic":
 		panic("asked for")
 	case "close":
 		r.Close("asked for")
-		return
+		return nil
 	case "kick":
 		r.Kick(m, "asked for")
-		return
+		return nil
 	case "hold":
 		<-g.hold
 	case "grow":
@@ -49,6 +57,7 @@ func (g *tally) Input(r rooms.Room, m rooms.Member, data []byte) {
 	}
 	g.state.Got = append(g.state.Got, string(data))
 	r.All().Send(data)
+	return nil
 }
 
 func (g *tally) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
@@ -62,15 +71,15 @@ func (g *ticking) Tick(r rooms.Room, _ time.Duration) {
 }
 
 func tallyKind() rooms.Kind {
-	return methods.Routed(rooms.Kind{Name: "tally", New: func() rooms.Handler { return &tally{} },
-		Durability: rooms.Checkpoint(100 * time.Millisecond)})
+	return rooms.Kind{Name: "tally", New: func() rooms.Handler { return &tally{} }, Routes: tallyRoutes,
+		Durability: rooms.Checkpoint(100 * time.Millisecond)}
 }
 
 func tickingKind() rooms.Kind {
-	return methods.Routed(rooms.Kind{Name: "ticking", New: func() rooms.Handler { return &ticking{} },
-		Durability: rooms.Checkpoint(100 * time.Millisecond)})
+	return rooms.Kind{Name: "ticking", New: func() rooms.Handler { return &ticking{} }, Routes: tallyRoutes,
+		Durability: rooms.Checkpoint(100 * time.Millisecond)}
 }
 
 func fleetingKind() rooms.Kind {
-	return methods.Routed(rooms.Kind{Name: "fleeting", New: func() rooms.Handler { return &tally{} }, Durability: rooms.None()})
+	return rooms.Kind{Name: "fleeting", New: func() rooms.Handler { return &tally{} }, Routes: tallyRoutes, Durability: rooms.None()}
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/engine/watchdog"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -81,7 +80,7 @@ func TestHandlerTimesAreExportedFromTheStart(t *testing.T) {
 	for want, handler := range map[string]rooms.Handler{"tick": &slowTicker{}, "other methods": &slowLeaver{}} {
 		synctest.Test(t, func(t *testing.T) {
 			v := newView(newMemStore())
-			n := startWith(t, v, testConfig(v, "a#1", []rooms.Kind{methods.Routed(rooms.Kind{Name: "reef", New: func() rooms.Handler { return handler }})}))
+			n := startWith(t, v, testConfig(v, "a#1", []rooms.Kind{{Name: "reef", New: func() rooms.Handler { return handler }, Routes: tallyRoutes}}))
 			before := testutil.CollectAndCount(n.Calls)
 			l, p, _ := joined(t, n, "reef/a")
 			l.send(peer.KindLeave, peer.AppendLeave(nil, p.who, 1))

@@ -105,7 +105,7 @@ func TestARequestDoesNotOvertakeTheAdoption(t *testing.T) {
 		w := newHandedOver(t, tallyKind())
 		cfg := testConfig(newView(w.mem), hostA, []rooms.Kind{tallyKind()})
 		cfg.Shared, cfg.Inherited = w.path, w.legacy
-		h, err := newRouted(cfg)
+		h, err := newManaged(cfg)
 		if err != nil {
 			t.Fatal(err)
 		}

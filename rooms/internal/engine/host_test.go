@@ -3,7 +3,6 @@ package engine
 import (
 	"context"
 	"runtime/debug"
-	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -16,7 +15,6 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/test/support/localnet"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/test/support/wait"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -55,7 +53,7 @@ func start(t *testing.T, mem *memStore, name directory.NodeID, kinds ...rooms.Ki
 
 func startWith(t *testing.T, v *view, cfg Config) *node {
 	t.Helper()
-	h, err := newRouted(cfg)
+	h, err := newManaged(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -117,7 +115,7 @@ func startLinkedWith(t *testing.T, mem *memStore, name directory.NodeID, change 
 	cfg.Mesh = mesh
 	cfg.SaveTimeout = 100 * time.Millisecond
 	change(&cfg)
-	h, err := newRouted(cfg)
+	h, err := newManaged(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -167,15 +165,6 @@ func wantCode(t *testing.T, h *Host, room wire.RoomID, mode wire.Mode, want wire
 	if _, err := h.Activate(ctx, room, mode, 0); err == nil || wire.CodeOf(err).Code != want {
 		t.Fatalf("activate %s: %v, want %v", room, err, want)
 	}
-}
-
-// newRouted is newManaged, for handlers that package methods gives their routes.
-func newRouted(cfg Config) (*Host, error) {
-	cfg.Kinds = slices.Clone(cfg.Kinds)
-	for i, k := range cfg.Kinds {
-		cfg.Kinds[i] = methods.Routed(k)
-	}
-	return newManaged(cfg)
 }
 
 func must[T any](v T, err error) T {

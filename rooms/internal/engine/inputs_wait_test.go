@@ -8,7 +8,6 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/engine/pacing"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -22,13 +21,14 @@ type reticent struct {
 func (g *reticent) Join(rooms.Room, rooms.Member, []byte) error  { return nil }
 func (g *reticent) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
 
-func (g *reticent) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (g *reticent) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.taken = append(g.taken, time.Now())
 	if string(data) == "answer" {
 		m.Ephemeral(data)
 	}
+	return nil
 }
 
 func (g *reticent) Tick(r rooms.Room, _ time.Duration) {
@@ -60,8 +60,8 @@ func (g *reticent) last(t *testing.T, n int) (taken, tick time.Time) {
 func TestInputsWaitForTicksOfARoomThatSpeaksOnTicksAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		game := &reticent{}
-		h := start(t, newMemStore(), "a#1", methods.Routed(rooms.Kind{Name: "reticent", Durability: rooms.None(),
-			New: func() rooms.Handler { return game }}))
+		h := start(t, newMemStore(), "a#1", rooms.Kind{Name: "reticent", Durability: rooms.None(),
+			New: func() rooms.Handler { return game }, Routes: tallyRoutes})
 		_, p, _ := joined(t, h, "reticent/one")
 		time.Sleep(time.Second)
 		send := func(n wire.Input, what string, wait time.Duration) (taken, tick time.Time, sent time.Time) {

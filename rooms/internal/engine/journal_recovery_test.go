@@ -13,7 +13,6 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/actor/command"
 	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
 	"github.com/limpet-games/limpet/snapshot"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -36,7 +35,7 @@ func TestLongJournalOfACrashedHostBecomesACheckpointUnasked(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			const id = "thinker/one"
 			mem := newMemStore()
-			k := must(methods.Routed(rooms.Kind{Name: "thinker", New: func() rooms.Handler { return new(thinker) }, Durability: rooms.Journal()}).Checked())
+			k := must(rooms.Kind{Name: "thinker", New: func() rooms.Handler { return new(thinker) }, Routes: []rooms.Route{rooms.OnCommand((*thinker).Command)}, Durability: rooms.Journal()}.Checked())
 			store := newView(mem)
 			c := must(store.Claim(t.Context(), []snapshot.ClaimRequest{{Room: id, Mode: wire.ModeCreate, Holder: "dead#1/1", Nonce: 1}}))[0].Claim
 			a := must(actor.New(actor.Config{Kind: &k, Room: id, Incarnation: c.Incarnation, Epoch: c.Epoch, Build: build}, time.Now()))
@@ -81,18 +80,19 @@ type heavyRoom struct {
 	}
 }
 
-func (h *heavyRoom) Input(_ rooms.Room, _ rooms.Member, data []byte) {
+func (h *heavyRoom) Input(_ rooms.Room, _ rooms.Member, data []byte) error {
 	if string(data) != "cursor" {
 		h.state.Moves++
 	}
+	return nil
 }
 
 func heavyKind(encoded *atomic.Int32) rooms.Kind {
-	return methods.Routed(rooms.Kind{Name: "heavy", Durability: rooms.Journal(), New: func() rooms.Handler {
+	return rooms.Kind{Name: "heavy", Durability: rooms.Journal(), New: func() rooms.Handler {
 		h := new(heavyRoom)
 		h.state.Heavy.encoded = encoded
 		return h
-	}})
+	}, Routes: []rooms.Route{rooms.OnInput((*heavyRoom).Input)}}
 }
 
 func (h *heavyRoom) State() any { return &h.state }

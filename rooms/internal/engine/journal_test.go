@@ -14,14 +14,13 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/save"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/test/support/memstore"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
 // broker is a tally that confirms inputs "trade" once they are durable.
 type broker struct{ ticking }
 
-func (b *broker) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (b *broker) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	switch string(data) {
 	case "post":
 		_ = rooms.RunTask(r, "post", nil)
@@ -34,7 +33,8 @@ func (b *broker) Input(r rooms.Room, m rooms.Member, data []byte) {
 	case "chain":
 		b.chain(r, m)
 	}
-	b.tally.Input(r, m, data)
+	_ = b.tally.Input(r, m, data)
+	return nil
 }
 
 func (b *broker) Timer(rooms.Room, string) {}
@@ -48,7 +48,7 @@ func (b *broker) chain(r rooms.Room, m rooms.Member) {
 }
 
 func brokerKind(d rooms.Durability) rooms.Kind {
-	return methods.Routed(rooms.Kind{Name: "broker", New: func() rooms.Handler { return &broker{} }, Durability: d})
+	return rooms.Kind{Name: "broker", New: func() rooms.Handler { return &broker{} }, Routes: tallyRoutes, Durability: d}
 }
 
 func TestJournaledRoomGoesOnWhereItWas(t *testing.T) {

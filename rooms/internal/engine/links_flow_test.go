@@ -10,7 +10,6 @@ import (
 	"github.com/limpet-games/limpet/internal/base/cluster/link"
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -107,7 +106,7 @@ func TestFullStatesDoNotOverflowTheLink(t *testing.T) {
 		for durability, d := range durableKinds {
 			t.Run(name+"/"+durability, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					h := start(t, newMemStore(), "a#1", methods.Routed(rooms.Kind{Name: "chests", New: handler, Durability: d}))
+					h := start(t, newMemStore(), "a#1", rooms.Kind{Name: "chests", New: handler, Routes: tallyRoutes, Durability: d})
 					gateway := new(slowLink)
 					attach := func(who peer.Who) {
 						a := peer.Attach{Handle: who.Handle, Room: wire.Room("chests", fmt.Sprint(who.Handle)), Why: peer.WhyJoin,

@@ -10,12 +10,18 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/command"
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
 // hall is a tally that takes settings and commands.
 type hall struct{ tally }
+
+var hallRoutes = []rooms.Route{
+	rooms.OnJoin((*hall).Join),
+	rooms.OnInput((*hall).Input),
+	rooms.OnCommand((*hall).Command),
+	rooms.OnConfigure((*hall).Configure),
+}
 
 func (a *hall) Configure(_ rooms.Room, settings []byte) error {
 	switch string(settings) {
@@ -40,7 +46,7 @@ func (a *hall) Command(r rooms.Room, data []byte) ([]byte, error) {
 }
 
 func askedKind(d rooms.Durability) rooms.Kind {
-	return methods.Routed(rooms.Kind{Name: "asked", New: func() rooms.Handler { return &hall{} }, Durability: d, CreatedBy: rooms.Clients})
+	return rooms.Kind{Name: "asked", New: func() rooms.Handler { return &hall{} }, Routes: hallRoutes, Durability: d, CreatedBy: rooms.Clients}
 }
 
 // TestSettingsAreStoredFirst: whoever hears of a room can rely on its settings, whatever becomes of its host. A refused

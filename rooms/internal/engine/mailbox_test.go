@@ -12,7 +12,6 @@ import (
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/engine/mailbox"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -81,8 +80,12 @@ func (discard) Queue(uint8, []byte, []byte) (bool, error) { return true, nil }
 // silent takes inputs and does nothing, so that only the path is measured.
 type silent struct{ n int }
 
-func (s *silent) Join(rooms.Room, rooms.Member, []byte) error  { return nil }
-func (s *silent) Input(r rooms.Room, _ rooms.Member, p []byte) { s.n++; r.All().Ephemeral(p) }
+func (s *silent) Join(rooms.Room, rooms.Member, []byte) error { return nil }
+func (s *silent) Input(r rooms.Room, _ rooms.Member, p []byte) error {
+	s.n++
+	r.All().Ephemeral(p)
+	return nil
+}
 func (s *silent) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
 
 // inputPath is a room whose loop the test plays itself: from a link's message
@@ -97,8 +100,8 @@ type inputPath struct {
 
 func newInputPath(tb testing.TB) *inputPath {
 	tb.Helper()
-	k := methods.Routed(rooms.Kind{Name: "silent", New: func() rooms.Handler { return &silent{} }, Durability: rooms.None()})
-	h, err := newRouted(testConfig(newView(newMemStore()), "a#1", []rooms.Kind{k}))
+	k := rooms.Kind{Name: "silent", New: func() rooms.Handler { return &silent{} }, Routes: tallyRoutes, Durability: rooms.None()}
+	h, err := newManaged(testConfig(newView(newMemStore()), "a#1", []rooms.Kind{k}))
 	if err != nil {
 		tb.Fatal(err)
 	}

@@ -31,9 +31,28 @@ type messenger struct {
 	}
 }
 
+// anyMessenger is a messenger, or a handler that is built on one.
+type anyMessenger interface {
+	rooms.Handler
+	Input(rooms.Room, rooms.Member, []byte) error
+	Request(rooms.Room, rooms.Member, []byte) ([]byte, error)
+	Receive(rooms.Room, string, []byte) ([]byte, error)
+	Reply(rooms.Room, string, []byte, []byte, error)
+	Command(rooms.Room, []byte) ([]byte, error)
+	Configure(rooms.Room, []byte) error
+}
+
+var messengerRoutes = []rooms.Route{
+	rooms.OnInput(anyMessenger.Input), rooms.OnRequest(anyMessenger.Request), rooms.OnMessage(anyMessenger.Receive),
+	rooms.OnReply(anyMessenger.Reply), rooms.OnCommand(anyMessenger.Command), rooms.OnConfigure(anyMessenger.Configure),
+}
+
 func (g *messenger) State() any { return &g.state }
 
-func (g *messenger) Input(r rooms.Room, _ rooms.Member, data []byte) { _, _ = g.Command(r, data) }
+func (g *messenger) Input(r rooms.Room, _ rooms.Member, data []byte) error {
+	_, _ = g.Command(r, data)
+	return nil
+}
 
 func (g *messenger) Configure(r rooms.Room, data []byte) error {
 	_, err := g.Command(r, data)
@@ -64,9 +83,9 @@ func (g *messenger) Request(r rooms.Room, _ rooms.Member, _ []byte) ([]byte, err
 	return nil, nil
 }
 
-func (g *messenger) Receive(r rooms.Room, msg rooms.Message) ([]byte, error) {
-	g.state.Log = append(g.state.Log, "got "+string(msg.Data))
-	switch strings.TrimRight(string(msg.Data), "0123456789") {
+func (g *messenger) Receive(r rooms.Room, _ string, data []byte) ([]byte, error) {
+	g.state.Log = append(g.state.Log, "got "+string(data))
+	switch strings.TrimRight(string(data), "0123456789") {
 	case "panic":
 		panic("in Receive")
 	case "refuse":
@@ -74,10 +93,10 @@ func (g *messenger) Receive(r rooms.Room, msg rooms.Message) ([]byte, error) {
 	case "defer":
 		return g.Request(r, nil, nil)
 	}
-	return msg.Data, nil
+	return data, nil
 }
 
-func (g *messenger) Reply(_ rooms.Room, _ rooms.Message, reply []byte, err error) {
+func (g *messenger) Reply(_ rooms.Room, _ string, _ []byte, reply []byte, err error) {
 	if string(reply) == "boomerang" {
 		panic("in Reply")
 	}
@@ -97,6 +116,7 @@ type messageCluster struct {
 func forMessageClusters(t *testing.T, test func(*testing.T, *messageCluster)) {
 	forDurableKinds(t, func(t *testing.T, tasks *taskCluster) {
 		tasks.kind.New, tasks.kind.Tasks, tasks.kind.Grace = func() rooms.Handler { return new(messenger) }, nil, time.Hour
+		tasks.kind.Routes = messengerRoutes
 		c := &messageCluster{taskCluster: tasks}
 		c.startHost()
 		test(t, c)

@@ -11,7 +11,6 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/engine/pacing"
 	"github.com/limpet-games/limpet/rooms/internal/save"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -39,11 +38,11 @@ func TestRoomsShareTicksOnlyIfTheyAreCheap(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var games []*reticent
 			made := make(chan *reticent, 100)
-			h := start(t, newMemStore(), "a#1", methods.Routed(rooms.Kind{Name: "reticent", Durability: rooms.None(), New: func() rooms.Handler {
+			h := start(t, newMemStore(), "a#1", rooms.Kind{Name: "reticent", Durability: rooms.None(), New: func() rooms.Handler {
 				g := &reticent{}
 				made <- g
 				return laborious{g, work}
-			}}))
+			}, Routes: tallyRoutes})
 			for i := range 15 {
 				joined(t, h, wire.RoomID(fmt.Sprint("reticent/", i)))
 			}
@@ -93,7 +92,7 @@ func (*saveStamp) UnmarshalBinary([]byte) error { return nil }
 func TestCheapRoomSavesWithATick(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		game := &saveWatcher{&reticent{}, make(saveStamp, 100)}
-		h := start(t, newMemStore(), "a#1", methods.Routed(rooms.Kind{Name: "reticent", New: func() rooms.Handler { return game }}))
+		h := start(t, newMemStore(), "a#1", rooms.Kind{Name: "reticent", New: func() rooms.Handler { return game }, Routes: tallyRoutes})
 		joined(t, h, "reticent/one")
 		time.Sleep(3 * time.Second)
 		for len(game.Stamp) > 0 {
@@ -143,7 +142,7 @@ func (g clockedGateway) deadline() (d peer.Deadline, ok bool) {
 func TestRoomSendsDeadlinesWhileInputsCanWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		game := &reticent{}
-		h := start(t, newMemStore(), "a#1", methods.Routed(rooms.Kind{Name: "reticent", Durability: rooms.None(), New: func() rooms.Handler { return game }}))
+		h := start(t, newMemStore(), "a#1", rooms.Kind{Name: "reticent", Durability: rooms.None(), New: func() rooms.Handler { return game }, Routes: tallyRoutes})
 		l, p, at := joined(t, h, "reticent/one")
 		g := clockedGateway{l, time.Now().Add(-time.Hour - 7*time.Millisecond)}
 		want := func(when string, on bool) {
@@ -204,7 +203,7 @@ func TestSomeKindsNeedTheirInputsImmediately(t *testing.T) {
 
 func TestCostlyRoomGetsBatchesToo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k := methods.Routed(rooms.Kind{Name: "reticent", Durability: rooms.None(), New: func() rooms.Handler { return laborious{&reticent{}, 3 * time.Millisecond} }})
+		k := rooms.Kind{Name: "reticent", Durability: rooms.None(), New: func() rooms.Handler { return laborious{&reticent{}, 3 * time.Millisecond} }, Routes: tallyRoutes}
 		l, _, _ := joined(t, start(t, newMemStore(), "a#1", k), "reticent/one")
 		g := clockedGateway{l, time.Now()}
 		g.run(3*time.Second, 0)
@@ -217,7 +216,7 @@ func TestCostlyRoomGetsBatchesToo(t *testing.T) {
 func TestBusyJournaledRoomTakesInputsOncePerTick(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		game := &savedReticent{}
-		h := start(t, newMemStore(), "a#1", methods.Routed(rooms.Kind{Name: "reticent", Durability: rooms.Journal(), New: func() rooms.Handler { return game }}))
+		h := start(t, newMemStore(), "a#1", rooms.Kind{Name: "reticent", Durability: rooms.Journal(), New: func() rooms.Handler { return game }, Routes: tallyRoutes})
 		_, p, _ := joined(t, h, "reticent/one")
 		var sent wire.Input
 		// batches returns in how many steps the room handles n inputs.

@@ -9,14 +9,13 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
 // An older gateway neither checks the user nor knows that the kind has no matchmaking.
 func TestUsersRoomBehindAnOlderGateway(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k := methods.Routed(rooms.Kind{Name: "door", New: func() rooms.Handler { return &tally{} }, PerUser: true, Durability: rooms.Checkpoint(time.Second)})
+		k := rooms.Kind{Name: "door", New: func() rooms.Handler { return &tally{} }, Routes: tallyRoutes, PerUser: true, Durability: rooms.Checkpoint(time.Second)}
 		h := start(t, newMemStore(), "a#1", k)
 		if _, err := h.Create(t.Context(), "door/random", 0, directory.Made{By: "b#1"}); err != errNoMatchmaking {
 			t.Errorf("matchmaking creates a room: %v", err)

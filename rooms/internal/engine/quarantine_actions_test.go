@@ -29,13 +29,13 @@ type touchy struct{ clumsy }
 
 func (g *touchy) Join(r rooms.Room, m rooms.Member, _ []byte) error {
 	if m.ID() == 666 {
-		g.Input(r, m, []byte("panic"))
+		_ = g.Input(r, m, []byte("panic"))
 	}
 	return nil
 }
 
 func (g *touchy) Command(r rooms.Room, data []byte) ([]byte, error) {
-	g.Input(r, nil, data)
+	_ = g.Input(r, nil, data)
 	return nil, nil
 }
 
@@ -43,6 +43,7 @@ func TestPanickingCommandsDoNotQuarantineTheirRoom(t *testing.T) {
 	for _, k := range []rooms.Kind{tallyKind(), journaled(tallyKind()), fleetingKind()} {
 		synctest.Test(t, func(t *testing.T) {
 			k.New, k.EmptyAfter = func() rooms.Handler { return &touchy{} }, time.Hour
+			k.Routes = []rooms.Route{rooms.OnJoin((*touchy).Join), rooms.OnInput((*touchy).Input), rooms.OnCommand((*touchy).Command)}
 			h, id, sent := start(t, newMemStore(), "a#1", k), wire.RoomID(k.Name+"/one"), byte(0)
 			joined(t, h, id)
 			want := func(data string, code wire.Code) {
@@ -67,6 +68,7 @@ func TestRoomWithoutDurabilitySurvivesItsPlayers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := fleetingKind()
 		k.New = func() rooms.Handler { return &touchy{} }
+		k.Routes = []rooms.Route{rooms.OnJoin((*touchy).Join), rooms.OnInput((*touchy).Input), rooms.OnCommand((*touchy).Command)}
 		h := start(t, newMemStore(), "a#1", k)
 		l, p, _ := joined(t, h, "fleeting/one")
 		for n := range wire.Input(5) {

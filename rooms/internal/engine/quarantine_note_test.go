@@ -11,7 +11,6 @@ import (
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/engine/quarantine"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -80,8 +79,9 @@ func TestQuarantineIsKnownToAllHosts(t *testing.T) {
 // alarmClock sets a timer for each input, and panics when the one named "bad" fires.
 type alarmClock struct{ tally }
 
-func (*alarmClock) Input(r rooms.Room, _ rooms.Member, data []byte) {
+func (*alarmClock) Input(r rooms.Room, _ rooms.Member, data []byte) error {
 	r.SetTimer(string(data), time.Minute)
+	return nil
 }
 
 func (*alarmClock) Timer(_ rooms.Room, name string) {
@@ -93,7 +93,7 @@ func (*alarmClock) Timer(_ rooms.Room, name string) {
 func TestOverdueTimerThatPanicsIsLeftOut(t *testing.T) {
 	for _, d := range []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()} {
 		synctest.Test(t, func(t *testing.T) {
-			k := methods.Routed(rooms.Kind{Name: "alarm", New: func() rooms.Handler { return &alarmClock{} }, Durability: d})
+			k := rooms.Kind{Name: "alarm", New: func() rooms.Handler { return &alarmClock{} }, Routes: tallyRoutes, Durability: d}
 			mem := newMemStore()
 			a := start(t, mem, "a#1", k)
 			_, p, first := joined(t, a, "alarm/one")
@@ -144,9 +144,9 @@ func TestAnotherBuildMakesTheCallsThatKeptFailing(t *testing.T) {
 					}
 				}
 			}
-			k := methods.Routed(rooms.Kind{Name: "beat", Durability: rooms.Checkpoint(time.Second), EmptyAfter: time.Hour, New: func() rooms.Handler {
+			k := rooms.Kind{Name: "beat", Durability: rooms.Checkpoint(time.Second), EmptyAfter: time.Hour, New: func() rooms.Handler {
 				return &metronome{beat: count(&beats), measure: count(&measures)}
-			}})
+			}, Routes: tallyRoutes}
 			v := newView(mem)
 			cfg := testConfig(v, directory.NodeID(fmt.Sprint("a#", i+1)), []rooms.Kind{k})
 			cfg.build = c.build

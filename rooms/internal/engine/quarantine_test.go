@@ -9,7 +9,6 @@ import (
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/engine/quarantine"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -24,7 +23,7 @@ func TestLeaveThatFailsIsLeftOut(t *testing.T) {
 	for name, durability := range map[string]rooms.Durability{"checkpoint": rooms.Checkpoint(100 * time.Millisecond), "journal": rooms.Journal()} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				k := methods.Routed(rooms.Kind{Name: "tally", New: func() rooms.Handler { return &clumsy{} }, Durability: durability, Grace: 2 * time.Second})
+				k := rooms.Kind{Name: "tally", New: func() rooms.Handler { return &clumsy{} }, Routes: tallyRoutes, Durability: durability, Grace: 2 * time.Second}
 				mem := newMemStore()
 				a := start(t, mem, "a#1", k)
 				l, p, first := joined(t, a, "tally/one")
@@ -66,7 +65,7 @@ func (*jinxed) Tick(r rooms.Room, _ time.Duration) {
 func TestTickThatKeepsPanickingCostsOnlyItsRoom(t *testing.T) {
 	for _, d := range []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()} {
 		synctest.Test(t, func(t *testing.T) {
-			h := start(t, newMemStore(), "a#1", methods.Routed(rooms.Kind{Name: "tally", New: func() rooms.Handler { return &jinxed{} }, Durability: d}))
+			h := start(t, newMemStore(), "a#1", rooms.Kind{Name: "tally", New: func() rooms.Handler { return &jinxed{} }, Routes: tallyRoutes, Durability: d})
 			const broken = 2 * quarantine.KindRooms
 			for i := range broken {
 				id := wire.RoomID(fmt.Sprint("tally/r", i))

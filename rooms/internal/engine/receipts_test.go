@@ -19,7 +19,6 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/actor/command"
 	"github.com/limpet-games/limpet/rooms/internal/engine/receipts"
 	"github.com/limpet-games/limpet/test/support/memstore"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -29,10 +28,12 @@ type bank struct {
 	shared struct{ Count int }
 }
 
+var bankRoutes = []rooms.Route{rooms.OnJoin((*bank).Join), rooms.OnInput((*bank).Input), rooms.OnCommand((*bank).Command)}
+
 func (b *bank) State() any                                   { return &b.state }
 func (b *bank) Shared() rooms.View                           { return &b.shared }
 func (b *bank) Join(rooms.Room, rooms.Member, []byte) error  { return nil }
-func (b *bank) Input(rooms.Room, rooms.Member, []byte)       {}
+func (b *bank) Input(rooms.Room, rooms.Member, []byte) error { return nil }
 func (b *bank) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
 
 func (b *bank) Command(r rooms.Room, data []byte) ([]byte, error) {
@@ -72,9 +73,9 @@ func inBankCluster(t *testing.T, kinds map[string]rooms.Durability, test func(*t
 	for name, d := range kinds {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				test(t, &bankCluster{t: t, store: memstore.New(), kind: methods.Routed(rooms.Kind{
-					Name: "bank", New: func() rooms.Handler { return &bank{} }, Durability: d, EmptyAfter: time.Hour,
-				})})
+				test(t, &bankCluster{t: t, store: memstore.New(), kind: rooms.Kind{
+					Name: "bank", New: func() rooms.Handler { return &bank{} }, Routes: bankRoutes, Durability: d, EmptyAfter: time.Hour,
+				}})
 			})
 		})
 	}
@@ -103,7 +104,7 @@ func (c *bankCluster) start() *bankHost {
 	cfg := testConfig(conn, directory.NodeID(fmt.Sprintf("h%d#1", c.hosts)), []rooms.Kind{c.kind})
 	cfg.maxArchiveBytes = c.maxArchiveBytes
 	var err error
-	if h.Host, err = newRouted(cfg); err != nil {
+	if h.Host, err = newManaged(cfg); err != nil {
 		c.t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())

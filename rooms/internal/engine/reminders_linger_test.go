@@ -15,6 +15,7 @@ func withSender(t *testing.T, load float64, test func(c *messageCluster, send fu
 	synctest.Test(t, func(t *testing.T) {
 		tasks := newTaskCluster(t, rooms.Journal())
 		tasks.kind.New, tasks.kind.Tasks = func() rooms.Handler { return new(messenger) }, nil
+		tasks.kind.Routes = messengerRoutes
 		c := &messageCluster{taskCluster: tasks, cpuLoad: load}
 		c.startHost()
 		_, p, _ := joined(t, c.host.node, "tally/a")
@@ -88,15 +89,17 @@ func TestBriefWorkLeavesALingeringReminderAlone(t *testing.T) {
 // lateMessenger sends a message once an input is durable.
 type lateMessenger struct{ messenger }
 
-func (g *lateMessenger) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (g *lateMessenger) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	text := string(data)
-	r.Durable(func() { g.messenger.Input(r, m, []byte(text)) })
+	r.Durable(func() { _ = g.messenger.Input(r, m, []byte(text)) })
+	return nil
 }
 
 func TestLingeringReminderIsNoJournalLag(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &messageCluster{taskCluster: newTaskCluster(t, rooms.Journal().Degrading())}
 		c.kind.New, c.kind.Tasks = func() rooms.Handler { return new(lateMessenger) }, nil
+		c.kind.Routes = messengerRoutes
 		c.startHost()
 		c.tell("tally/b", "log")
 		_, p, _ := joined(t, c.host.node, "tally/a")

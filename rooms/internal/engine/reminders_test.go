@@ -17,7 +17,6 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/engine/lossguard"
 	"github.com/limpet-games/limpet/rooms/internal/save"
 	"github.com/limpet-games/limpet/test/support/memstore"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -69,10 +68,10 @@ func forDurableKinds(t *testing.T, test func(*testing.T, *taskCluster)) {
 
 func newTaskCluster(t *testing.T, d rooms.Durability) *taskCluster {
 	service := &backend{taken: map[string]string{}}
-	return &taskCluster{t: t, store: memstore.New(), service: service, kind: methods.Routed(rooms.Kind{
-		Name: "tally", New: func() rooms.Handler { return &reporter{} }, Durability: d, CreatedBy: rooms.Clients | rooms.Rooms,
+	return &taskCluster{t: t, store: memstore.New(), service: service, kind: rooms.Kind{
+		Name: "tally", New: func() rooms.Handler { return &reporter{} }, Routes: tallyRoutes, Durability: d, CreatedBy: rooms.Clients | rooms.Rooms,
 		Grace: 100 * time.Millisecond, EmptyAfter: 100 * time.Millisecond, Tasks: map[string]rooms.TaskFunc{"report": service.take},
-	})}
+	}}
 }
 
 func (c *taskCluster) start(name directory.NodeID, changes ...func(*Config)) *taskHost {

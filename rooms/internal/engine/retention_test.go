@@ -10,7 +10,6 @@ import (
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -30,7 +29,7 @@ func (s *memStore) has(id wire.RoomID) bool {
 func TestUnusedRoomsEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem := newMemStore()
-		h := start(t, mem, "a#1", keptKind(), fleetingKind(), methods.Routed(rooms.Kind{Name: "kept", New: tallyKind().New}))
+		h := start(t, mem, "a#1", keptKind(), fleetingKind(), rooms.Kind{Name: "kept", New: tallyKind().New, Routes: tallyRoutes})
 		for _, id := range []wire.RoomID{"tally/left", "tally/again", "kept/left"} {
 			createForBackend(t, h.Host, id)
 		}

@@ -10,7 +10,6 @@ import (
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/internal/ops/query"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -25,8 +24,8 @@ func (g *measured) Measure(r rooms.Room, set func(string, float64)) {
 }
 
 func measuredKind() rooms.Kind {
-	return methods.Routed(rooms.Kind{Name: "measured", New: func() rooms.Handler { return &measured{} },
-		Durability: rooms.Checkpoint(100 * time.Millisecond)})
+	return rooms.Kind{Name: "measured", New: func() rooms.Handler { return &measured{} }, Routes: tallyRoutes,
+		Durability: rooms.Checkpoint(100 * time.Millisecond)}
 }
 
 func scanTable(t *testing.T, h *Host, text string) string {

@@ -24,12 +24,13 @@ type showing struct {
 	}
 }
 
-func (s *showing) Input(r rooms.Room, m rooms.Member, data []byte) {
-	s.tally.Input(r, m, data)
+func (s *showing) Input(r rooms.Room, m rooms.Member, data []byte) error {
+	_ = s.tally.Input(r, m, data)
 	if s.shows.Last == nil {
 		s.shows.Last = rooms.Own[string]{}
 	}
 	s.shows.Last[m.ID()] = string(data[:min(len(data), 10)])
+	return nil
 }
 
 func (s *showing) Shared() rooms.View {

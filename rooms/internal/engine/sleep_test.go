@@ -16,7 +16,6 @@ import (
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/engine/mailbox"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -137,17 +136,18 @@ func TestInputMeetsARoomThatFallsAsleep(t *testing.T) {
 // napper sets a timer for as long as an input says, and tells when it has run out.
 type napper struct{ tally }
 
-func (g *napper) Input(r rooms.Room, _ rooms.Member, data []byte) {
+func (g *napper) Input(r rooms.Room, _ rooms.Member, data []byte) error {
 	d, _ := time.ParseDuration(string(data))
 	r.SetTimer("nap", d)
+	return nil
 }
 
 func (g *napper) Timer(r rooms.Room, name string) { r.All().Send([]byte(name)) }
 
 func TestSleepingRoomKeepsItsTimers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := start(t, newMemStore(), "a#1", methods.Routed(rooms.Kind{Name: "napper", Durability: rooms.None(),
-			New: func() rooms.Handler { return &napper{} }}))
+		h := start(t, newMemStore(), "a#1", rooms.Kind{Name: "napper", Durability: rooms.None(),
+			New: func() rooms.Handler { return &napper{} }, Routes: tallyRoutes})
 		var samples atomic.Int64
 		h.metrics.kinds["napper"].meter.Lateness = prometheus.ObserverFunc(func(float64) { samples.Add(1) })
 		l, p, _ := joined(t, h, "napper/one")
@@ -176,8 +176,8 @@ func TestSleepingRoomKeepsItsTimers(t *testing.T) {
 // A timer can fire while a step sets it again.
 func TestEarlyRingLosesNoDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := start(t, newMemStore(), "a#1", methods.Routed(rooms.Kind{Name: "napper", Durability: rooms.None(),
-			New: func() rooms.Handler { return &napper{} }}))
+		h := start(t, newMemStore(), "a#1", rooms.Kind{Name: "napper", Durability: rooms.None(),
+			New: func() rooms.Handler { return &napper{} }, Routes: tallyRoutes})
 		l, p, _ := joined(t, h, "napper/one")
 		for i, d := range []time.Duration{time.Minute, mailbox.ShortPause} {
 			l.forget()

@@ -7,7 +7,6 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // leaky shows a password to all.
@@ -16,14 +15,21 @@ type leaky struct {
 	table struct{ Password string }
 }
 
+var leakyRoutes = []rooms.Route{
+	rooms.OnJoin((*leaky).Join),
+	rooms.OnInput((*leaky).Input),
+	rooms.OnCommand((*leaky).Command),
+	rooms.OnConfigure((*leaky).Configure),
+}
+
 func (l *leaky) Shared() rooms.View { return &l.table }
 
 func TestWarningsAtStart(t *testing.T) {
 	var log strings.Builder
-	k := methods.Routed(rooms.Kind{Name: "leaky", New: func() rooms.Handler { return &leaky{} }})
+	k := rooms.Kind{Name: "leaky", New: func() rooms.Handler { return &leaky{} }, Routes: leakyRoutes}
 	cfg := testConfig(newView(newMemStore()), "a#1", []rooms.Kind{k})
 	cfg.Log = zerolog.New(&log)
-	if _, err := newRouted(cfg); err != nil {
+	if _, err := newManaged(cfg); err != nil {
 		t.Fatal(err)
 	}
 	if got := log.String(); !strings.Contains(got, "looks private: struct.Password") {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -45,7 +44,7 @@ func TestLargeSyncIsMarkedAndBounded(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				h := start(t, newMemStore(), "a#1", methods.Routed(rooms.Kind{Name: "atlas", New: func() rooms.Handler { return &atlas{} }}))
+				h := start(t, newMemStore(), "a#1", rooms.Kind{Name: "atlas", New: func() rooms.Handler { return &atlas{} }, Routes: tallyRoutes})
 				activate(t, h.Host, "atlas/a", wire.ModeCreate, 0)
 				l := newPipe(h.Host)
 				p := newPlayer(l, l.ear, "atlas/a", 1, 1)

@@ -9,7 +9,6 @@ import (
 	"github.com/limpet-games/limpet/internal/base/callstats"
 	"github.com/limpet-games/limpet/internal/ops/judge"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -22,9 +21,9 @@ func TestFailuresAreCountedByPlayerAndCause(t *testing.T) {
 			return resultOf(in.Result)
 		}
 		v := newView(newMemStore())
-		cfg := testConfig(v, "a#1", []rooms.Kind{methods.Routed(rooms.Kind{
-			Name: "reef", New: func() rooms.Handler { return &tally{} }, Routes: []rooms.Route{rooms.OnInput(walk)},
-		})})
+		cfg := testConfig(v, "a#1", []rooms.Kind{{
+			Name: "reef", New: func() rooms.Handler { return &tally{} }, Routes: append([]rooms.Route{rooms.OnInput(walk)}, tallyRoutes...),
+		}})
 		n := startWith(t, v, cfg)
 		_, p, _ := joined(t, n, "reef/last")
 		for i, result := range []string{"refuse", "fail", "fail", "panic"} {

@@ -14,14 +14,13 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
 // reporter is a tally that reports what it is told to.
 type reporter struct{ tally }
 
-func (g *reporter) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (g *reporter) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	what, text, _ := strings.Cut(string(data), " ")
 	if what == "report" || what == "end" {
 		if err := rooms.RunTask(r, "report", []byte(text)); err != nil {
@@ -30,9 +29,10 @@ func (g *reporter) Input(r rooms.Room, m rooms.Member, data []byte) {
 	}
 	if what == "end" {
 		r.Close("reported")
-		return
+		return nil
 	}
-	g.tally.Input(r, m, data)
+	_ = g.tally.Input(r, m, data)
+	return nil
 }
 
 func (g *reporter) Done(r rooms.Room, _ rooms.Task, answer []byte, _ *rooms.TaskError) {
@@ -81,8 +81,8 @@ func TestTasksOutliveHostsAndRooms(t *testing.T) {
 
 func testTasks(t *testing.T, d rooms.Durability) {
 	b := &backend{taken: map[string]string{}}
-	kind := methods.Routed(rooms.Kind{Name: "tally", New: func() rooms.Handler { return &reporter{} }, Durability: d,
-		Tasks: map[string]rooms.TaskFunc{"report": b.take}})
+	kind := rooms.Kind{Name: "tally", New: func() rooms.Handler { return &reporter{} }, Routes: tallyRoutes, Durability: d,
+		Tasks: map[string]rooms.TaskFunc{"report": b.take}}
 	mem := newMemStore()
 	h := start(t, mem, "a#1", kind)
 	l, p, _ := joined(t, h, "tally/one")
@@ -130,10 +130,10 @@ func TestTaskEndsWhileItsRoomCloses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var runs atomic.Int32
 		finish := make(chan struct{})
-		h := start(t, newMemStore(), "a#1", methods.Routed(rooms.Kind{Name: "tally", New: func() rooms.Handler { return &reporter{} },
+		h := start(t, newMemStore(), "a#1", rooms.Kind{Name: "tally", New: func() rooms.Handler { return &reporter{} }, Routes: tallyRoutes,
 			Durability: rooms.Checkpoint(time.Second), Tasks: map[string]rooms.TaskFunc{
 				"report": func(context.Context, rooms.Task) ([]byte, error) { runs.Add(1); <-finish; return nil, nil },
-			}}))
+			}})
 		_, p, _ := joined(t, h, "tally/one")
 		p.input(1, "report 1")
 		until(t, "the task runs", func() bool { return runs.Load() == 1 })
@@ -158,8 +158,8 @@ func TestTaskEndsWhileItsRoomCloses(t *testing.T) {
 func TestStoreReturnsWhileTasksWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &backend{taken: map[string]string{}, away: true}
-		kind := methods.Routed(rooms.Kind{Name: "tally", New: func() rooms.Handler { return &reporter{} }, Durability: rooms.Checkpoint(time.Second),
-			Tasks: map[string]rooms.TaskFunc{"report": b.take}})
+		kind := rooms.Kind{Name: "tally", New: func() rooms.Handler { return &reporter{} }, Routes: tallyRoutes, Durability: rooms.Checkpoint(time.Second),
+			Tasks: map[string]rooms.TaskFunc{"report": b.take}}
 		mem := newMemStore()
 		h, other := start(t, mem, "a#1", kind), start(t, mem, "b#1", kind)
 		_, p, _ := joined(t, h, "tally/one")

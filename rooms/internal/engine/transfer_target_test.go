@@ -73,6 +73,7 @@ type ferryCluster struct {
 func newFerryCluster(t *testing.T, d rooms.Durability) *ferryCluster {
 	c := &ferryCluster{messageCluster: messageCluster{taskCluster: newTaskCluster(t, d)}}
 	c.kind.New, c.kind.Tasks, c.kind.Grace = func() rooms.Handler { return new(ferry) }, nil, 10*time.Minute
+	c.kind.Routes = append(slices.Clone(messengerRoutes), rooms.OnJoin((*ferry).Join))
 	c.startFerryHost()
 	activate(t, c.host.Host, "tally/a", wire.ModeCreate, 0)
 	link := newPipe(c.host.Host)

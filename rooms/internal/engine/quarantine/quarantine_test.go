@@ -15,7 +15,7 @@ import (
 func TestNotesOfTheStoreAreBounded(t *testing.T) {
 	f := New("")
 	now := time.Now()
-	for i := range maxPoisoned + 100 {
+	for i := range 10 * maxNoted {
 		f.addPoison("k/a", poison.ID{Member: 1, N: wire.Input(i)})
 		f.Record("k/a", now.Add(time.Duration(i)*time.Second), false)
 	}
