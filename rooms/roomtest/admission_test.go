@@ -10,7 +10,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
-	"github.com/limpet-games/limpet/test/support/methods"
+	"github.com/limpet-games/limpet/test/support/oldlead"
 )
 
 // foyer records the results of Admit. An input leads its sender to the foyer that it names.
@@ -27,7 +27,7 @@ func (f *foyer) JoinAdmitted(_ rooms.Room, m rooms.Member, _, admitted []byte) e
 }
 
 func (f *foyer) Input(r rooms.Room, m rooms.Member, name []byte) error {
-	if _, err := methods.Lead(r, rooms.To{Kind: "foyer", Name: string(name), Join: func(rooms.Member) any { return []byte("sword") }}, m); err != nil {
+	if _, err := oldlead.Start(r, rooms.To{Kind: "foyer", Name: string(name), Join: func(rooms.Member) any { return []byte("sword") }}, m); err != nil {
 		panic(err)
 	}
 	return nil

@@ -12,7 +12,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
-	"github.com/limpet-games/limpet/test/support/methods"
+	"github.com/limpet-games/limpet/test/support/oldlead"
 )
 
 // port is a room whose members carry cargo. Its inputs and join data are commands.
@@ -109,7 +109,7 @@ func (p *port) run(r rooms.Room, m rooms.Member, commands string) (err error) {
 			to.Find, to.Labels = true, map[string]string{"sea": "north"}
 			err = rooms.Transfer(r, to, slices.Collect(r.Members)...)
 		case "lead":
-			_, err = methods.Lead(r, to, slices.Collect(r.Members)...)
+			_, err = oldlead.Start(r, to, slices.Collect(r.Members)...)
 		case "kick":
 			r.Kick(m, "overboard")
 		case "close":

@@ -7,7 +7,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
-	"github.com/limpet-games/limpet/test/support/methods"
+	"github.com/limpet-games/limpet/test/support/oldlead"
 )
 
 // account is the profile of docs/guides/user-rooms.md.
@@ -79,7 +79,7 @@ func (*square) Input(r rooms.Room, _ rooms.Member, user []byte) error {
 		all = append(all, m)
 	}
 	_, name, _ := strings.Cut(rooms.UserRoom("profile", string(user)), "/")
-	if _, err := methods.Lead(r, rooms.To{Kind: "profile", Name: name}, all...); err != nil {
+	if _, err := oldlead.Start(r, rooms.To{Kind: "profile", Name: name}, all...); err != nil {
 		panic(err)
 	}
 	return nil

@@ -8,7 +8,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/roomtest"
-	"github.com/limpet-games/limpet/test/support/methods"
+	"github.com/limpet-games/limpet/test/support/oldlead"
 )
 
 // hall leads each pair of players to a new duel.
@@ -23,7 +23,7 @@ func (*hall) Join(r rooms.Room, m rooms.Member, _ []byte) error {
 	}
 	r.All().Send([]byte("found"))
 	to := rooms.To{Kind: "duel", Configure: []byte("reef"), Join: func(m rooms.Member) any { return []byte(m.User() + "'s sword") }}
-	_, err := methods.Lead(r, to, slices.Collect(r.Members)...)
+	_, err := oldlead.Start(r, to, slices.Collect(r.Members)...)
 	return err
 }
 

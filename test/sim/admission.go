@@ -10,7 +10,7 @@ import (
 
 	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
+	"github.com/limpet-games/limpet/test/support/oldlead"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -99,7 +99,7 @@ func (c *club) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	if r.Kind() == "club" {
 		to.Kind = "jclub"
 	}
-	if _, err := methods.Lead(r, to, m); err != nil {
+	if _, err := oldlead.Start(r, to, m); err != nil {
 		c.w.s.failf(m.User(), "%v", err)
 	}
 	return nil

@@ -14,7 +14,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/host"
-	"github.com/limpet-games/limpet/test/support/methods"
+	"github.com/limpet-games/limpet/test/support/oldlead"
 )
 
 // This file has the game of TestScriptedChanges. All of its data has the type Crate, which differs between builds.
@@ -168,7 +168,7 @@ func (d *dock[Crate]) run(r rooms.Room, e Errand) (Crate, error) {
 		}
 	case "lead":
 		for m := range r.Members {
-			_, err = methods.Lead(r, to, m)
+			_, err = oldlead.Start(r, to, m)
 		}
 	}
 	return crate, err

@@ -14,7 +14,7 @@ import (
 	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/internal/base/clientversion"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
+	"github.com/limpet-games/limpet/test/support/oldlead"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -80,7 +80,7 @@ func (g *parlor) Input(r rooms.Room, _ rooms.Member, how []byte) error {
 	}
 	var err error
 	if string(how) == "lead" {
-		_, err = methods.Lead(r, to, all...)
+		_, err = oldlead.Start(r, to, all...)
 	} else {
 		err = rooms.Transfer(r, to, all...)
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
+	"github.com/limpet-games/limpet/test/support/oldlead"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -100,7 +100,7 @@ func meddle(c cue) []error {
 	c.Kick(m, "meddled")
 	c.Close("meddled")
 	_, _ = rooms.SetAlarm(c.Room, "meddled", c.Now()), rooms.RunTask(c.Room, "meddled", nil) // these report nothing
-	_, err := methods.Lead(c.Room, to, m)
+	_, err := oldlead.Start(c.Room, to, m)
 	return []error{err, rooms.Transfer(c.Room, to, m), rooms.Send(c.Room, "pad/other", []byte("meddled")), rooms.Respond(c.Room, "1", nil, nil)}
 }
 
@@ -144,7 +144,7 @@ func invalidCalls(c cue) map[string]error {
 	r, ann, bob := c.Room, memberNamed(c, "ann"), memberNamed(c, "bob")
 	large := make([]byte, rooms.MaxMessageBytes+1)
 	lead := func(to rooms.To, who ...rooms.Member) error {
-		_, err := methods.Lead(r, to, who...)
+		_, err := oldlead.Start(r, to, who...)
 		return err
 	}
 	return map[string]error{

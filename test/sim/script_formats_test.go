@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
+	"github.com/limpet-games/limpet/test/support/oldlead"
 )
 
 // mailroom logs what its handler gets. Its builds have other types M for all that rooms exchange, and for a part
@@ -57,7 +57,7 @@ func (h *mailroom[M]) Command(r rooms.Room, data []byte) (_ []byte, err error) {
 		case "transfer":
 			err = rooms.Transfer(r, to, m)
 		case "lead":
-			_, err = methods.Lead(r, to, m)
+			_, err = oldlead.Start(r, to, m)
 		}
 	}
 	return []byte(strings.Join(h.state.Log, "; ")), err

@@ -12,7 +12,7 @@ import (
 
 	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
+	"github.com/limpet-games/limpet/test/support/oldlead"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -129,7 +129,7 @@ func TestScriptedJoinsThatEndAtOnceLeaveNoMember(t *testing.T) {
 			"shout":   func(c cue) { c.member.Send(make([]byte, wire.MaxPayload+1)) },
 			"members": func(c cue) { c.notef("%d members", c.Len()) },
 			"lead": func(c cue) {
-				_, err := methods.Lead(c.Room, rooms.To{Kind: "door", Name: "next"}, c.member)
+				_, err := oldlead.Start(c.Room, rooms.To{Kind: "door", Name: "next"}, c.member)
 				c.notef("led: %v", err)
 			},
 		}))

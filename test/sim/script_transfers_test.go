@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
+	"github.com/limpet-games/limpet/test/support/oldlead"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -24,7 +24,7 @@ func (h *hall) State() any { return &h.transferred }
 func (h *hall) Command(r rooms.Room, name []byte) ([]byte, error) {
 	if members := slices.Collect(r.Members); string(name) != "count" {
 		to := rooms.To{Kind: "hall", Name: string(name), Join: func(rooms.Member) any { return make([]byte, wire.MaxJoinData) }}
-		if _, err := methods.Lead(r, to, members...); err != nil {
+		if _, err := oldlead.Start(r, to, members...); err != nil {
 			return nil, err
 		}
 		h.transferred += len(members)

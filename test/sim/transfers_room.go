@@ -9,7 +9,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
+	"github.com/limpet-games/limpet/test/support/oldlead"
 )
 
 // bag is what a traveler carries from room to room.
@@ -87,7 +87,7 @@ func (z *zone) Request(r rooms.Room, m rooms.Member, data []byte) ([]byte, error
 	}
 	next := mustJSON(bag{b.Trips + 1, b.Items + t.Item})
 	kind, name, _ := strings.Cut(t.To, "/")
-	_, err := methods.Lead(r, rooms.To{Kind: kind, Name: name, Join: func(rooms.Member) any { return next }}, m)
+	_, err := oldlead.Start(r, rooms.To{Kind: kind, Name: name, Join: func(rooms.Member) any { return next }}, m)
 	if r.Kind() == matchKind {
 		r.SetLabels(map[string]string{usedLabel: "yes"})
 		r.Close("over")

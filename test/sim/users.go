@@ -13,7 +13,7 @@ import (
 	"github.com/limpet-games/limpet/client"
 	"github.com/limpet-games/limpet/internal/ops/guest"
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
+	"github.com/limpet-games/limpet/test/support/oldlead"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -80,7 +80,7 @@ var yardRoutes = []rooms.Route{rooms.OnInput((*yard).Input), rooms.OnReply((*yar
 func (y *yard) State() any { return &y.state }
 
 func (y *yard) Input(r rooms.Room, m rooms.Member, user []byte) error {
-	if _, err := methods.Lead(r, rooms.To{Kind: homeKind, Name: homeOf(string(user)).Name()}, m); err != nil {
+	if _, err := oldlead.Start(r, rooms.To{Kind: homeKind, Name: homeOf(string(user)).Name()}, m); err != nil {
 		y.s.failf(yardKind, "%v", err)
 	}
 	return nil

@@ -33,7 +33,7 @@ func TestAlarmsInCheckpointsAndJournals(t *testing.T) {
 	}
 	now, cfg := time.Unix(1_900_000_000, 0), wakerConfig(t, rooms.Journal())
 	due := now.Add(time.Hour)
-	r, err := newRouted(cfg, now)
+	r, err := New(cfg, now)
 	must(err)
 	format := func() (int, []byte) {
 		t.Helper()
@@ -69,7 +69,7 @@ func TestAlarmsInCheckpointsAndJournals(t *testing.T) {
 		t.Errorf("without alarms, the format is %d, and the next stored alarm %v", n, r.Needs().StoredAlarm)
 	}
 	cfg.Epoch++
-	r, err = newRouted(cfg, now)
+	r, err = New(cfg, now)
 	if must(err); !r.Needs().StoredAlarm.Equal(due) {
 		t.Errorf("after a handover, which stores nothing, the next stored alarm is %v", r.Needs().StoredAlarm)
 	}

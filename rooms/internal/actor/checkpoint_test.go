@@ -13,7 +13,6 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/actor/poison"
 	"github.com/limpet-games/limpet/rooms/internal/actor/task"
 	"github.com/limpet-games/limpet/rooms/internal/save/codec"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -161,7 +160,7 @@ func TestBadCheckpoints(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			cfg := open(t, &script{}, nil).cfg
 			cfg.Saved = tc.body
-			if _, err := newRouted(cfg, start); err == nil || !strings.Contains(err.Error(), tc.want) {
+			if _, err := New(cfg, start); err == nil || !strings.Contains(err.Error(), tc.want) {
 				t.Errorf("error is %v, want %q in it", err, tc.want)
 			}
 		})
@@ -196,7 +195,7 @@ func (s *starter) Start(r rooms.Room, _ rooms.Start) {
 // another start would not change again.
 func TestStartAloneIsNoChange(t *testing.T) {
 	begun := func(saved []byte, does func(rooms.Room)) *Room {
-		kind, _ := methods.Routed(rooms.Kind{Name: "k", New: func() rooms.Handler { return &starter{start: does} }}).Checked()
+		kind, _ := rooms.Kind{Name: "k", New: func() rooms.Handler { return &starter{start: does} }, Routes: playRoutes}.Checked()
 		r, err := New(Config{Kind: &kind, Room: "k/x", Saved: saved}, start)
 		if err != nil {
 			t.Fatal(err)
@@ -233,9 +232,9 @@ type bomb struct {
 func (b *bomb) State() any { return &b.state }
 
 func TestPanicsOfStateAreErrors(t *testing.T) {
-	kind, _ := methods.Routed(rooms.Kind{Name: "k", New: func() rooms.Handler { return &bomb{} }}).Checked()
+	kind, _ := rooms.Kind{Name: "k", New: func() rooms.Handler { return &bomb{} }, Routes: playRoutes}.Checked()
 	cfg := Config{Kind: &kind, Room: "k/x"}
-	r, err := newRouted(cfg, start)
+	r, err := New(cfg, start)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -250,7 +249,7 @@ func TestPanicsOfStateAreErrors(t *testing.T) {
 	if cfg.Saved, err = codec.Encoding.Marshal(s); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := newRouted(cfg, start); err == nil || !strings.Contains(err.Error(), "boom") {
+	if _, err := New(cfg, start); err == nil || !strings.Contains(err.Error(), "boom") {
 		t.Errorf("restore: %v", err)
 	}
 }
@@ -268,12 +267,12 @@ func FuzzRestore(f *testing.F) {
 	f.Add([]byte{0xa0})
 	f.Fuzz(func(t *testing.T, body []byte) {
 		s := &script{}
-		kind, err := methods.Routed(rooms.Kind{Name: "k", New: func() rooms.Handler { return s }, Durability: rooms.Checkpoint(time.Second)}).Checked()
+		kind, err := rooms.Kind{Name: "k", New: func() rooms.Handler { return s }, Routes: playRoutes, Durability: rooms.Checkpoint(time.Second)}.Checked()
 		if err != nil {
 			t.Fatal(err)
 		}
 		cfg := Config{Kind: new(kind), Room: "k/x", Incarnation: 3, Epoch: 50, Saved: append([]byte{}, body...)}
-		r, err := newRouted(cfg, start)
+		r, err := New(cfg, start)
 		if err != nil {
 			return
 		}
@@ -282,7 +281,7 @@ func FuzzRestore(f *testing.F) {
 			t.Fatalf("a restored room can't be saved: %v", err)
 		}
 		cfg.Saved, cfg.Kind.New = a, func() rooms.Handler { return &script{} }
-		again, err := newRouted(cfg, start)
+		again, err := New(cfg, start)
 		if err != nil {
 			t.Fatalf("a checkpoint of a restored room does not load: %v", err)
 		}

@@ -155,7 +155,7 @@ func TestMoveToAHostWithAnotherClock(t *testing.T) {
 				cfg.Saved, cfg.MigrationState = packed(t, st)
 				cfg.Epoch, cfg.MaxTransit, cfg.JournalBase = cfg.Epoch+10, time.Second, st.Commit().LastEntry()
 				there := st.now.Add(off)
-				r, err := newRouted(cfg, there)
+				r, err := New(cfg, there)
 				if err != nil {
 					t.Fatal(err)
 				}

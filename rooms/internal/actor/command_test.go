@@ -10,7 +10,6 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/actor/command"
 	"github.com/limpet-games/limpet/rooms/internal/actor/poison"
 	"github.com/limpet-games/limpet/rooms/internal/kind/compat"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -19,6 +18,8 @@ type clerk struct {
 	plain
 	state struct{ Calls int }
 }
+
+var clerkRoutes = []rooms.Route{rooms.OnJoin((*clerk).Join), rooms.OnInput((*clerk).Input), rooms.OnCommand((*clerk).Command)}
 
 func (c *clerk) State() any { return &c.state }
 
@@ -31,12 +32,12 @@ func (c *clerk) Command(_ rooms.Room, data []byte) ([]byte, error) {
 
 func newClerk(t *testing.T, d rooms.Durability, cfg Config) *Room {
 	t.Helper()
-	kind, err := methods.Routed(rooms.Kind{Name: "clerk", New: func() rooms.Handler { return &clerk{} }, Durability: d}).Checked()
+	kind, err := rooms.Kind{Name: "clerk", New: func() rooms.Handler { return &clerk{} }, Routes: clerkRoutes, Durability: d}.Checked()
 	if err != nil {
 		t.Fatal(err)
 	}
 	cfg.Kind, cfg.Room, cfg.Epoch = &kind, "clerk/a", cfg.Epoch+1
-	r, err := newRouted(cfg, start)
+	r, err := New(cfg, start)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/panics"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -74,8 +73,9 @@ func (w *fair) must(err error) {
 func newFair(t dice, d rooms.Durability, ticks bool) *fair {
 	w := &fair{t: t, now: start, epoch: 1}
 	var err error
-	w.kind, err = methods.Routed(rooms.Kind{
-		Name: "k", Durability: d, Grace: 700 * time.Millisecond, MaxMembers: 100,
+	w.kind, err = rooms.Kind{
+		Routes: playRoutes,
+		Name:   "k", Durability: d, Grace: 700 * time.Millisecond, MaxMembers: 100,
 		New: func() rooms.Handler {
 			if m := (&market{w: w}); !ticks {
 				return m
@@ -83,7 +83,7 @@ func newFair(t dice, d rooms.Durability, ticks bool) *fair {
 				return crier{m}
 			}
 		},
-	}).Checked()
+	}.Checked()
 	w.must(err)
 	w.boot(nil)
 	for range 5 {

@@ -14,7 +14,6 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
 	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -65,11 +64,12 @@ func (s *script) Join(r rooms.Room, m rooms.Member, data []byte) error {
 	return nil
 }
 
-func (s *script) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (s *script) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	s.note("input:%d:%s", m.ID(), data)
 	if s.input != nil {
 		s.input(r, m, data)
 	}
+	return nil
 }
 
 func (s *script) Leave(r rooms.Room, m rooms.Member, why rooms.Reason) {
@@ -261,7 +261,7 @@ type stage struct {
 func open(t testing.TB, s *script, change func(*Config)) *stage {
 	t.Helper()
 	cfg := Config{
-		Kind: new(methods.Routed(rooms.Kind{Name: "k", New: func() rooms.Handler { return s }, Durability: rooms.Checkpoint(time.Second)})),
+		Kind: new(rooms.Kind{Name: "k", New: func() rooms.Handler { return s }, Routes: playRoutes, Durability: rooms.Checkpoint(time.Second)}),
 		Room: "k/x", Incarnation: 3, Epoch: 5, Host: "h", Seed: 1,
 	}
 	if change != nil {
@@ -272,7 +272,7 @@ func open(t testing.TB, s *script, change func(*Config)) *stage {
 		t.Fatal(err)
 	}
 	st := &stage{t: t, s: s, cfg: cfg, now: start, a: &fakePort{handle: 1}, b: &fakePort{handle: 2}}
-	if st.Room, err = newRouted(cfg, st.now); err != nil {
+	if st.Room, err = New(cfg, st.now); err != nil {
 		t.Fatal(err)
 	}
 	s.calls = nil
@@ -341,7 +341,8 @@ func (st *stage) again(body []byte, s *script, change func(*Config)) *stage {
 	st.t.Helper()
 	next := open(st.t, s, func(c *Config) {
 		*c = st.cfg
-		c.Kind.New = func() rooms.Handler { return s }
+		c.Kind = new(*c.Kind)
+		c.Kind.New, c.Kind.Routes = func() rooms.Handler { return s }, playRoutes
 		c.Epoch, c.Saved = st.cfg.Epoch+10, body
 		if change != nil {
 			change(c)
@@ -384,17 +385,23 @@ func (r *Room) requests(now time.Time) (q requests) {
 	return q
 }
 
-// newRouted is New, for a handler that package methods gives its routes.
-func newRouted(cfg Config, now time.Time) (*Room, error) {
-	cfg.Kind = new(methods.Routed(*cfg.Kind))
-	return New(cfg, now)
+// playable is a handler with a join and raw inputs, as most of these tests have.
+type playable interface {
+	rooms.Handler
+	Join(rooms.Room, rooms.Member, []byte) error
+	Input(rooms.Room, rooms.Member, []byte) error
 }
+
+var playRoutes = []rooms.Route{rooms.OnJoin(playable.Join), rooms.OnInput(playable.Input)}
+
+// playRoutesAnd returns playRoutes with one more.
+func playRoutesAnd(r rooms.Route) []rooms.Route { return append(slices.Clone(playRoutes), r) }
 
 // plain is a handler without a state.
 type plain struct{}
 
 func (plain) Join(rooms.Room, rooms.Member, []byte) error  { return nil }
-func (plain) Input(rooms.Room, rooms.Member, []byte)       {}
+func (plain) Input(rooms.Room, rooms.Member, []byte) error { return nil }
 func (plain) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
 
 // holds is a handler whose state is an S.

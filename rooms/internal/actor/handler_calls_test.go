@@ -9,7 +9,6 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/panics"
 	"github.com/limpet-games/limpet/rooms/internal/actor/poison"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -126,7 +125,7 @@ func TestStartThatFails(t *testing.T) {
 		"Start panics": {func() rooms.Handler { return &script{starts: func(rooms.Room, rooms.Start) { panic("boom") }} }, "boom"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			kind, err := methods.Routed(rooms.Kind{Name: "k", New: tc.h}).Checked()
+			kind, err := rooms.Kind{Name: "k", New: tc.h, Routes: playRoutes}.Checked()
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -16,7 +16,6 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/actor/journal"
 	"github.com/limpet-games/limpet/rooms/internal/actor/panics"
 	"github.com/limpet-games/limpet/rooms/internal/actor/record"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -76,7 +75,7 @@ func (h *trader) Back(r rooms.Room, m rooms.Member) {
 func (h *trader) Sync(r rooms.Room, m rooms.Member) { h.say(r, m, fmt.Sprint("sync ", m.ID())) }
 func (h *trader) Timer(r rooms.Room, name string)   { h.say(r, r.All(), "timer "+name) }
 
-func (h *trader) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (h *trader) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	switch data[0] % 8 {
 	case 0:
 		r.SetTimer(fmt.Sprint(data[1]%3), time.Duration(data[1])*time.Millisecond)
@@ -88,12 +87,13 @@ func (h *trader) Input(r rooms.Room, m rooms.Member, data []byte) {
 	case 2:
 		if data[1] > 200 {
 			r.Kick(m, "out")
-			return
+			return nil
 		}
 	case 3:
 		r.SetLabels(map[string]string{"n": fmt.Sprint(data[1])})
 	}
 	h.say(r, r.All(), fmt.Sprint("input ", m.ID(), data))
+	return nil
 }
 
 // beating is a trader with ticks.
@@ -519,8 +519,9 @@ func newJournalWorld(t dice, ticks bool, mode string) *journalWorld {
 	w := &journalWorld{t: t, mode: mode, now: start, epoch: 1, mates: map[wire.MemberID]*mate{}}
 	w.v.heard = map[wire.Seq]string{}
 	var err error
-	w.kind, err = methods.Routed(rooms.Kind{
-		Name: "k", Durability: rooms.Journal(), Grace: 700 * time.Millisecond, TickRate: 10,
+	w.kind, err = rooms.Kind{
+		Routes: playRoutes,
+		Name:   "k", Durability: rooms.Journal(), Grace: 700 * time.Millisecond, TickRate: 10,
 		ResumeMessages: 1 << 16, ResumeBytes: 1 << 24,
 		New: func() rooms.Handler {
 			h, build := new(trader), w.nextBuild()
@@ -532,7 +533,7 @@ func newJournalWorld(t dice, ticks bool, mode string) *journalWorld {
 			}
 			return h
 		},
-	}).Checked()
+	}.Checked()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,17 +10,16 @@ import (
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/journal"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
 // metronome tells its ticks, each with its number and its time.
 type metronome struct{ state struct{ Ticks int } }
 
-func (h *metronome) State() any                                      { return &h.state }
-func (h *metronome) Join(rooms.Room, rooms.Member, []byte) error     { return nil }
-func (h *metronome) Leave(rooms.Room, rooms.Member, rooms.Reason)    {}
-func (h *metronome) Input(r rooms.Room, m rooms.Member, data []byte) {}
+func (h *metronome) State() any                                            { return &h.state }
+func (h *metronome) Join(rooms.Room, rooms.Member, []byte) error           { return nil }
+func (h *metronome) Leave(rooms.Room, rooms.Member, rooms.Reason)          {}
+func (h *metronome) Input(r rooms.Room, m rooms.Member, data []byte) error { return nil }
 
 func (h *metronome) Tick(r rooms.Room, dt time.Duration) {
 	h.state.Ticks++
@@ -36,10 +35,10 @@ func newMetronome(t *testing.T) *journalWorld {
 	w := &journalWorld{t: undiced{t}, now: start, epoch: 1, mates: map[wire.MemberID]*mate{1: {id: 1, gen: 1}}}
 	w.v.heard = map[wire.Seq]string{}
 	var err error
-	w.kind, err = methods.Routed(rooms.Kind{
+	w.kind, err = rooms.Kind{
 		Name: "k", Durability: rooms.Journal(), Grace: time.Minute, TickRate: 40,
-		New: func() rooms.Handler { return &metronome{} },
-	}).Checked()
+		New: func() rooms.Handler { return &metronome{} }, Routes: playRoutes,
+	}.Checked()
 	if err != nil {
 		t.Fatal(err)
 	}

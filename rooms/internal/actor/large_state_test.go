@@ -11,7 +11,6 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
 	"github.com/limpet-games/limpet/rooms/internal/actor/command"
 	"github.com/limpet-games/limpet/rooms/internal/actor/journal"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // estate is a game with a large state, of which a tick changes little.
@@ -88,7 +87,7 @@ func scrollingRows() *estate {
 
 // openEstate starts a room with one member. Next runs a tick as a host does, and returns the bytes that it sends and stores.
 func openEstate(t testing.TB, e *estate, d rooms.Durability) (r *Room, next func() (sent, stored int)) {
-	kind, err := methods.Routed(rooms.Kind{Name: "k", New: func() rooms.Handler { return e }, TickRate: 20, Durability: d}).Checked()
+	kind, err := rooms.Kind{Name: "k", New: func() rooms.Handler { return e }, Routes: []rooms.Route{rooms.OnCommand((*estate).Command)}, TickRate: 20, Durability: d}.Checked()
 	if err != nil {
 		t.Fatal(err)
 	}

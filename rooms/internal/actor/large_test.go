@@ -9,7 +9,6 @@ import (
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/record"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -31,7 +30,7 @@ func (h *host) State() any { return &h.state }
 
 func openStadium(t testing.TB, n int, change func(*rooms.Kind)) *stadium {
 	t.Helper()
-	kind := methods.Routed(rooms.Kind{Name: "k", New: func() rooms.Handler { return &host{} }, MaxMembers: 100_000})
+	kind := rooms.Kind{Name: "k", New: func() rooms.Handler { return &host{} }, Routes: playRoutes, MaxMembers: 100_000}
 	if change != nil {
 		change(&kind)
 	}
@@ -222,7 +221,7 @@ func BenchmarkStadium(b *testing.B) {
 
 func TestMailboxHoldsAnInputOfEach(t *testing.T) {
 	for members, want := range map[int]int{0: 4096, 4096: 4096, 10_000: 10_000} {
-		k, err := methods.Routed(rooms.Kind{Name: "k", New: func() rooms.Handler { return &still{} }, MaxMembers: members}).Checked()
+		k, err := rooms.Kind{Name: "k", New: func() rooms.Handler { return &still{} }, Routes: playRoutes, MaxMembers: members}.Checked()
 		if err != nil || k.Mailbox != want {
 			t.Errorf("%d members: a mailbox of %d, want %d; %v", members, k.Mailbox, want, err)
 		}

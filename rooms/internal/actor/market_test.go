@@ -123,7 +123,7 @@ func (h *market) Leave(r rooms.Room, m rooms.Member, _ rooms.Reason) {
 
 func (h *market) Sync(_ rooms.Room, m rooms.Member) { h.say(m) }
 
-func (h *market) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (h *market) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	s, n := &h.state, int(data[1])
 	s.Clock++
 	s.Secrets = append(s.Secrets[max(0, len(s.Secrets)-9):], n)
@@ -151,6 +151,7 @@ func (h *market) Input(r rooms.Room, m rooms.Member, data []byte) {
 			r.Kick(m, "out")
 		}
 	}
+	return nil
 }
 
 // crier is a market with ticks.

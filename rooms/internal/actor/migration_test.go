@@ -30,7 +30,7 @@ func (st *stage) follows(s *script, baggage []byte) *stage {
 	cfg.Epoch, cfg.Saved, cfg.MigrationState = st.cfg.Epoch+10, st.saves(), baggage
 	next := &stage{t: st.t, s: s, cfg: cfg, now: st.now, a: &fakePort{handle: 1}, b: &fakePort{handle: 2}}
 	var err error
-	if next.Room, err = newRouted(cfg, st.now); err != nil {
+	if next.Room, err = New(cfg, st.now); err != nil {
 		st.t.Fatal(err)
 	}
 	s.calls = nil

@@ -12,7 +12,6 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/actor/member"
 	"github.com/limpet-games/limpet/rooms/internal/actor/record"
 	"github.com/limpet-games/limpet/rooms/internal/actor/stream"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -187,8 +186,8 @@ func (p *nullPort) Send(_ peer.Kind, head, tail []byte) {
 
 // crowd is a room with n members behind each of some gateways.
 func crowd(t testing.TB, gateways, n int) (*Room, []*nullPort) {
-	kind, err := methods.Routed(rooms.Kind{Name: "k", New: func() rooms.Handler { return &still{} }, MaxMembers: gateways * n,
-		Durability: rooms.Checkpoint(time.Second)}).Checked()
+	kind, err := rooms.Kind{Name: "k", New: func() rooms.Handler { return &still{} }, Routes: playRoutes, MaxMembers: gateways * n,
+		Durability: rooms.Checkpoint(time.Second)}.Checked()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -212,7 +211,7 @@ func crowd(t testing.TB, gateways, n int) (*Room, []*nullPort) {
 type still struct{}
 
 func (*still) Join(rooms.Room, rooms.Member, []byte) error  { return nil }
-func (*still) Input(rooms.Room, rooms.Member, []byte)       {}
+func (*still) Input(rooms.Room, rooms.Member, []byte) error { return nil }
 func (*still) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
 
 func TestHotPathsDoNotAllocate(t *testing.T) {

@@ -243,10 +243,9 @@ func (j *journaled) checkpoint() {
 // replayed returns a room that did all again, and what it comes to.
 func (j *journaled) replayed(offline bool) (next *stage, sum uint64) {
 	j.t.Helper()
-	newHandler := j.cfg.Kind.New
 	j.s.book.Text, j.s.book.Map = "", nil
 	next = j.again(j.body, j.s, func(c *Config) {
-		c.Kind.New, c.Time = newHandler, j.now
+		c.Kind, c.Time = j.cfg.Kind, j.now
 		c.Journal, c.JournalBase, c.Poisoned, c.Offline = j.entries, j.base, j.known, offline
 	})
 	if why := next.Recovery().Diverged(); why != "" || next.Failure() != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
 	"github.com/limpet-games/limpet/rooms/internal/actor/journal"
-	"github.com/limpet-games/limpet/test/support/methods"
+	"github.com/limpet-games/limpet/test/support/oldlead"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -56,7 +56,7 @@ func obeying(words string) *script {
 			case "close":
 				r.Close("")
 			case "lead":
-				_, _ = methods.Lead(r, match, r.Member(rooms.MemberID(n)))
+				_, _ = oldlead.Start(r, match, r.Member(rooms.MemberID(n)))
 			case "transfer":
 				_ = rooms.Transfer(r, match, r.Member(rooms.MemberID(n)))
 			case "say":

@@ -40,6 +40,7 @@ func openTeller(t *testing.T, d rooms.Durability) *stage {
 		h := c.Kind.New().(*script)
 		c.Kind.Durability = d
 		c.Kind.New = func() rooms.Handler { return teller{h} }
+		c.Kind.Routes = playRoutesAnd(rooms.OnRequest(teller.Request))
 	})
 }
 
@@ -48,6 +49,7 @@ func (st *stage) succeeds(body []byte, change func(*Config)) *stage {
 	s := &script{}
 	return st.again(body, s, func(c *Config) {
 		c.Kind.New = func() rooms.Handler { return teller{s} }
+		c.Kind.Routes = playRoutesAnd(rooms.OnRequest(teller.Request))
 		if change != nil {
 			change(c)
 		}

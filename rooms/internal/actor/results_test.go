@@ -14,7 +14,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/actor/command"
 	"github.com/limpet-games/limpet/rooms/internal/actor/game"
 	"github.com/limpet-games/limpet/rooms/internal/actor/journal"
-	"github.com/limpet-games/limpet/test/support/methods"
+	"github.com/limpet-games/limpet/test/support/oldlead"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -58,8 +58,16 @@ type tickingTill struct{ *till }
 
 func (s tickingTill) Tick(r rooms.Room, _ time.Duration) { _, _ = s.Command(r, nil) }
 
+// anyTill is a till with or without ticks.
+type anyTill interface {
+	rooms.Handler
+	Command(rooms.Room, []byte) ([]byte, error)
+}
+
+var tillRoutes = []rooms.Route{rooms.OnCommand(anyTill.Command)}
+
 func runBy(h rooms.Handler) func(*Config) {
-	return func(c *Config) { c.Kind.New = func() rooms.Handler { return h } }
+	return func(c *Config) { c.Kind.New, c.Kind.Routes = func() rooms.Handler { return h }, tillRoutes }
 }
 
 // buy gives a command, and stores its entries without telling the room.
@@ -74,7 +82,8 @@ func (j *journaled) buy(key byte) {
 func (j *journaled) crash(build func() rooms.Handler, change func(*Config)) *stage {
 	j.t.Helper()
 	return j.again(j.body, j.s, func(c *Config) {
-		c.Kind.New, c.Build, c.Journal, c.JournalBase = build, "v2", j.entries, j.base
+		c.Kind.New, c.Kind.Routes = build, tillRoutes
+		c.Build, c.Journal, c.JournalBase = "v2", j.entries, j.base
 		if change != nil {
 			change(c)
 		}
@@ -153,7 +162,7 @@ func TestTicksWaitForTheirResult(t *testing.T) {
 		"":         func(_ *till, r rooms.Room) { r.All().Latest(1, nil) },
 		"message":  func(_ *till, r rooms.Room) { r.All().Send(nil) },
 		"kick":     func(_ *till, r rooms.Room) { r.Kick(r.Member(1), "") },
-		"lead":     func(_ *till, r rooms.Room) { _, _ = methods.Lead(r, match, r.Member(1)) },
+		"lead":     func(_ *till, r rooms.Room) { _, _ = oldlead.Start(r, match, r.Member(1)) },
 		"transfer": func(_ *till, r rooms.Room) { _ = rooms.Transfer(r, match, r.Member(1)) },
 		"durable":  func(_ *till, r rooms.Room) { r.Durable(func() {}) },
 	} {

@@ -34,7 +34,7 @@ func (s *scribe) Dropped(r rooms.Room, m rooms.Member) { s.say(r, r.AllBut(m), b
 func (s *scribe) Back(r rooms.Room, m rooms.Member)    { s.say(r, r.AllBut(m), but(r, m)) }
 
 // Input is the instance, the number, and a word that says what to do.
-func (s *scribe) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (s *scribe) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	key, n, word := string(data[:16]), binary.BigEndian.Uint64(data[16:]), data[24]
 	list := s.book.Applied[key]
 	if len(list) > 0 && list[len(list)-1] >= n {
@@ -64,6 +64,7 @@ func (s *scribe) Input(r rooms.Room, m rooms.Member, data []byte) {
 			r.Kick(ms[0], "out")
 		}
 	}
+	return nil
 }
 
 func (s *scribe) say(r rooms.Room, a rooms.Audience, to []rooms.MemberID) {

@@ -12,7 +12,6 @@ import (
 	"github.com/limpet-games/limpet/internal/base/state/statesync"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/poison"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -306,13 +305,13 @@ type reefBody struct {
 	Step           rooms.Applied `share:"-"`
 }
 
-func (b *reefBody) At() (x, y float64)                       { return b.X, b.Y }
-func (s *reef) Shared() rooms.View                           { return &s.shown }
-func (s *reef) Join(rooms.Room, rooms.Member, []byte) error  { return nil }
-func (s *reef) Input(r rooms.Room, m rooms.Member, _ []byte) {}
-func (s *reef) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
-func (s *reef) Sync(rooms.Room, rooms.Member)                {}
-func (s *reef) Start(rooms.Room, rooms.Start)                {}
+func (b *reefBody) At() (x, y float64)                             { return b.X, b.Y }
+func (s *reef) Shared() rooms.View                                 { return &s.shown }
+func (s *reef) Join(rooms.Room, rooms.Member, []byte) error        { return nil }
+func (s *reef) Input(r rooms.Room, m rooms.Member, _ []byte) error { return nil }
+func (s *reef) Leave(rooms.Room, rooms.Member, rooms.Reason)       {}
+func (s *reef) Sync(rooms.Room, rooms.Member)                      {}
+func (s *reef) Start(rooms.Room, rooms.Start)                      {}
 func (s *reef) Tick(r rooms.Room, _ time.Duration) {
 	for _, b := range s.shown.All {
 		b.X += s.moves
@@ -336,7 +335,7 @@ func openReef(t testing.TB, moves float64) (r *Room, next func()) {
 			s.shown.Crabs[i] = s.shown.All[i]
 		}
 	}
-	kind, err := methods.Routed(rooms.Kind{Name: "k", New: func() rooms.Handler { return s }, Durability: rooms.None()}).Checked()
+	kind, err := rooms.Kind{Name: "k", New: func() rooms.Handler { return s }, Routes: playRoutes, Durability: rooms.None()}.Checked()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -435,7 +434,7 @@ func (h *steps) Join(_ rooms.Room, m rooms.Member, _ []byte) error {
 func openSteps(t *testing.T, poisoned ...poison.ID) *Room {
 	h := &steps{}
 	h.shown.Players, h.shown.Bags = map[rooms.MemberID]*stepper{}, rooms.Own[string]{}
-	kind, err := methods.Routed(rooms.Kind{Name: "k", New: func() rooms.Handler { return h }, MaxMembers: 1000}).Checked()
+	kind, err := rooms.Kind{Name: "k", New: func() rooms.Handler { return h }, Routes: playRoutes, MaxMembers: 1000}.Checked()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -26,7 +26,7 @@ func TestAliasesAreReportedAndSaved(t *testing.T) {
 	watch, now := new(game.AliasWatch), time.Now()
 	start := func(cfg Config) *Room {
 		cfg.Kind, cfg.Room, cfg.Log = &kind, "k/a", slog.New(slog.NewTextHandler(&log, nil))
-		r, err := newRouted(cfg, now)
+		r, err := New(cfg, now)
 		if err != nil {
 			t.Fatal(err)
 		}

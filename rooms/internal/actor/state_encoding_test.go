@@ -12,7 +12,6 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
 	"github.com/limpet-games/limpet/rooms/internal/actor/game"
 	"github.com/limpet-games/limpet/rooms/internal/save/codec"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // round is a state whose zeros JSON leaves out, and whose handler's New gives
@@ -57,12 +56,12 @@ func (r *rounds) State() any { return r.state }
 
 // saveRound saves a room whose state is s.
 func saveRound(t *testing.T, s *round) ([]byte, Config) {
-	kind, err := methods.Routed(rooms.Kind{Name: "k", New: func() rooms.Handler { return &rounds{state: begun()} }}).Checked()
+	kind, err := rooms.Kind{Name: "k", New: func() rooms.Handler { return &rounds{state: begun()} }, Routes: playRoutes}.Checked()
 	if err != nil {
 		t.Fatal(err)
 	}
 	cfg := Config{Kind: &kind, Room: "k/x", Epoch: 1}
-	r, err := newRouted(cfg, start)
+	r, err := New(cfg, start)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -82,7 +81,7 @@ func TestZerosStayZeros(t *testing.T) {
 	} {
 		body, cfg := saveRound(t, want)
 		cfg.Saved, cfg.Epoch = body, 2
-		r, err := newRouted(cfg, start)
+		r, err := New(cfg, start)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -127,7 +126,7 @@ func TestStatesOfTheFirstRelease(t *testing.T) {
 	if cfg.Saved, err = codec.Encoding.Marshal(s); err != nil {
 		t.Fatal(err)
 	}
-	r, err := newRouted(cfg, start)
+	r, err := New(cfg, start)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -141,7 +140,7 @@ func TestStateThatCantComeBackIsRefused(t *testing.T) {
 	st := open(t, &script{}, nil)
 	type secret struct{ N int }
 	h := &loose{}
-	kind, err := methods.Routed(rooms.Kind{Name: "k", New: func() rooms.Handler { return h }}).Checked()
+	kind, err := rooms.Kind{Name: "k", New: func() rooms.Handler { return h }, Routes: playRoutes}.Checked()
 	if err != nil {
 		t.Fatal(err)
 	}

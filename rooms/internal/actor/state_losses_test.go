@@ -7,7 +7,6 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/game"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 // hoarder has a state of type S, and calls start in a new room.
@@ -99,12 +98,12 @@ func TestLossesOfARestore(t *testing.T) {
 		lost string
 	}{
 		"same build":        {old, ""},
-		"renamed":           {methods.Routed(rooms.Kind{Tasks: tasks, New: renamed}), both},
-		"one obsolete":      {methods.Routed(rooms.Kind{Tasks: tasks, New: renamed, Obsolete: []string{"State.Purse.Gold"}}), "State.Purse.Golden"},
-		"all obsolete":      {methods.Routed(rooms.Kind{New: renamed, Obsolete: []string{"State.Purse", "task pay"}}), ""},
-		"only the version":  {methods.Routed(rooms.Kind{Tasks: tasks, New: renamed, StateVersion: 1}), both},
-		"only Upgrade":      {methods.Routed(rooms.Kind{Tasks: tasks, New: upgrading}), both},
-		"unread by Upgrade": {methods.Routed(rooms.Kind{Tasks: tasks, New: upgrading, StateVersion: 1}), both},
+		"renamed":           {rooms.Kind{Tasks: tasks, New: renamed}, both},
+		"one obsolete":      {rooms.Kind{Tasks: tasks, New: renamed, Obsolete: []string{"State.Purse.Gold"}}, "State.Purse.Golden"},
+		"all obsolete":      {rooms.Kind{New: renamed, Obsolete: []string{"State.Purse", "task pay"}}, ""},
+		"only the version":  {rooms.Kind{Tasks: tasks, New: renamed, StateVersion: 1}, both},
+		"only Upgrade":      {rooms.Kind{Tasks: tasks, New: upgrading}, both},
+		"unread by Upgrade": {rooms.Kind{Tasks: tasks, New: upgrading, StateVersion: 1}, both},
 		"upgraded":          {decoding(new(before)), ""},
 		"upgraded in parts": {decoding(new(struct{}), new(struct{ Purse struct{ Gold int } })), "State.Purse.Golden"},
 		"never decoded":     {decoding(), "State"},

@@ -100,7 +100,7 @@ func (b *builds) run(k rooms.Kind) {
 		cfg.Saved, _, err = b.Encoder().Encode()
 	}
 	if cfg.Build = fmt.Sprint(cfg.Epoch); err == nil {
-		b.Room, err = newRouted(cfg, b.now)
+		b.Room, err = New(cfg, b.now)
 	}
 	if err != nil {
 		b.t.Fatal(err)

@@ -15,7 +15,6 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
 	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -124,6 +123,12 @@ type tourGame struct {
 	state int
 }
 
+var tourGameRoutes = []rooms.Route{
+	rooms.OnJoin((*tourGame).Join),
+	rooms.OnInput((*tourGame).Input),
+	rooms.OnRequest((*tourGame).Request),
+}
+
 func (g *tourGame) State() any { return &g.state }
 
 func (g *tourGame) Join(r rooms.Room, who rooms.Member, _ []byte) error {
@@ -138,15 +143,16 @@ func (g *tourGame) Join(r rooms.Room, who rooms.Member, _ []byte) error {
 func (*tourGame) Request(rooms.Room, rooms.Member, []byte) ([]byte, error) { return nil, nil }
 
 // Input is from a room's guide, who stays there.
-func (g *tourGame) Input(r rooms.Room, _ rooms.Member, to []byte) {
+func (g *tourGame) Input(r rooms.Room, _ rooms.Member, to []byte) error {
 	g.w.must(rooms.Transfer(r, rooms.To{Kind: "stop", Name: string(to)}, r.Member(tourist)))
+	return nil
 }
 
 func stopOf(id wire.RoomID) int { return int(id.Name()[0] - '0') }
 
 func newTour(t *testing.T, d rooms.Durability, oldGateway bool) *tour {
 	w := &tour{t: t, now: start, oldGateway: oldGateway, instance: wire.Instance{1}}
-	kind, err := methods.Routed(rooms.Kind{Name: "stop", Durability: d, Grace: time.Hour, New: func() rooms.Handler { return &tourGame{w: w} }}).Checked()
+	kind, err := rooms.Kind{Name: "stop", Durability: d, Grace: time.Hour, New: func() rooms.Handler { return &tourGame{w: w} }, Routes: tourGameRoutes}.Checked()
 	w.must(err)
 	for i := range w.stops {
 		w.stops[i] = &tourStop{w: w, cfg: Config{Kind: &kind, Room: wire.Room("stop", fmt.Sprint(i)), Incarnation: 3, Epoch: 5, Build: "one"}}

@@ -150,7 +150,7 @@ func TestTimersOutliveTheRoom(t *testing.T) {
 	cfg := st.cfg
 	cfg.Kind.New = func() rooms.Handler { return s }
 	cfg.Saved, cfg.Age = body, 10*time.Second
-	r, err := newRouted(cfg, st.now)
+	r, err := New(cfg, st.now)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
 	"github.com/limpet-games/limpet/rooms/internal/save/commit"
-	"github.com/limpet-games/limpet/test/support/methods"
+	"github.com/limpet-games/limpet/test/support/oldlead"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -93,15 +93,16 @@ func (g *zoneGame) Join(_ rooms.Room, m rooms.Member, data []byte) error {
 func (g *zoneGame) Leave(_ rooms.Room, m rooms.Member, _ rooms.Reason) { delete(g.book.Trips, m.ID()) }
 
 // Input is the target's name, and what else to do.
-func (g *zoneGame) Input(r rooms.Room, m rooms.Member, data []byte) {
+func (g *zoneGame) Input(r rooms.Room, m rooms.Member, data []byte) error {
 	who := []rooms.Member{m}
 	if data[1]%4 == 0 {
 		who = slices.Collect(r.Members)
 	}
 	next := func(m rooms.Member) any { return strconv.AppendInt(nil, int64(g.book.Trips[m.ID()]+1), 10) }
-	if _, err := methods.Lead(r, rooms.To{Kind: "zone", Name: string(data[:1]), Join: next}, who...); err == nil && data[1]%16 == 0 {
+	if _, err := oldlead.Start(r, rooms.To{Kind: "zone", Name: string(data[:1]), Join: next}, who...); err == nil && data[1]%16 == 0 {
 		r.Close("done")
 	}
+	return nil
 }
 
 // orderInFlight is one call of a host.
@@ -154,15 +155,15 @@ func newAtlas(t *rapid.T, kinds uint64) *atlas {
 	for i := range 4 {
 		z := &zone{w: w, id: wire.Room("zone", string(rune('a'+i)))}
 		bits := mix(kinds) >> (8 * i)
-		kind, err := methods.Routed(rooms.Kind{
+		kind, err := rooms.Kind{
 			Name: "zone", Grace: zoneGrace << (bits & 1),
 			Durability: []rooms.Durability{rooms.Checkpoint(time.Second), rooms.Journal()}[bits>>1&1],
 			New: func() rooms.Handler {
 				z.game = &zoneGame{w: w}
 				z.game.book.Trips = map[rooms.MemberID]int{}
 				return z.game
-			},
-		}).Checked()
+			}, Routes: playRoutes,
+		}.Checked()
 		w.must(err)
 		z.kind = kind
 		w.zones = append(w.zones, z)
@@ -421,7 +422,7 @@ func (z *zone) start(change func(*Config)) {
 	cfg := Config{Kind: &z.kind, Room: z.id, Incarnation: z.incarnation, Epoch: wire.Epoch(w.draw()), Host: "h", Saved: z.body,
 		JournalBase: z.base, Time: w.now}
 	change(&cfg)
-	r, err := newRouted(cfg, w.now)
+	r, err := New(cfg, w.now)
 	w.must(err)
 	if why := r.Recovery().Diverged(); why != "" {
 		w.t.Fatalf("replay of %s: %s", z.id, why)

@@ -10,7 +10,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
-	"github.com/limpet-games/limpet/test/support/methods"
+	"github.com/limpet-games/limpet/test/support/oldlead"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -187,7 +187,7 @@ func TestNextRoomThatCannotBeMade(t *testing.T) {
 func TestLedOnByOnesOwnJoin(t *testing.T) {
 	s := &script{join: func(r rooms.Room, m rooms.Member, _ []byte) error {
 		if r.Len() == 2 {
-			_, err := methods.Lead(r, match, slices.Collect(r.Members)...)
+			_, err := oldlead.Start(r, match, slices.Collect(r.Members)...)
 			return err
 		}
 		return nil

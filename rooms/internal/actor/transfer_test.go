@@ -11,7 +11,7 @@ import (
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/transfer"
-	"github.com/limpet-games/limpet/test/support/methods"
+	"github.com/limpet-games/limpet/test/support/oldlead"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -293,7 +293,7 @@ type porter struct{ *script }
 
 func (porter) Request(r rooms.Room, m rooms.Member, data []byte) (answer []byte, err error) {
 	if strings.Contains(string(data), "lead") {
-		_, err = methods.Lead(r, match, m)
+		_, err = oldlead.Start(r, match, m)
 	}
 	if strings.Contains(string(data), "close") {
 		r.Close("done")
@@ -304,6 +304,7 @@ func (porter) Request(r rooms.Room, m rooms.Member, data []byte) (answer []byte,
 func openPorter(t *testing.T, d rooms.Durability) *stage {
 	st := open(t, &script{}, func(c *Config) {
 		c.Kind.Durability, c.Kind.New = d, func() rooms.Handler { return porter{&script{}} }
+		c.Kind.Routes = playRoutesAnd(rooms.OnRequest(porter.Request))
 	})
 	st.joins(st.a, 1)
 	return st
@@ -335,7 +336,7 @@ func TestAnswerOfARequestThatTransfersSurvivesACrash(t *testing.T) {
 // A gateway repeats a join whose answer it has missed.
 func TestRepeatedJoinOfAMemberThatItTransferred(t *testing.T) {
 	s := &script{join: func(r rooms.Room, m rooms.Member, _ []byte) error {
-		_, err := methods.Lead(r, match, m)
+		_, err := oldlead.Start(r, match, m)
 		return err
 	}}
 	lobby := open(t, s, nil)
@@ -380,7 +381,7 @@ func TestPartingMemberGetsNoChangeAfterMissedOnes(t *testing.T) {
 func TestReplayedLeadMeetsTheSameBounds(t *testing.T) {
 	bag := rooms.To{Kind: "match", Name: "x7", Join: func(rooms.Member) any { return make([]byte, wire.MaxJoinData) }}
 	s := &script{input: func(r rooms.Room, _ rooms.Member, _ []byte) {
-		if _, err := methods.Lead(r, bag, slices.Collect(r.Members)...); err != nil {
+		if _, err := oldlead.Start(r, bag, slices.Collect(r.Members)...); err != nil {
 			r.All().Send([]byte(err.Error()))
 		}
 	}}

@@ -16,7 +16,6 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/actor/panics"
 	"github.com/limpet-games/limpet/rooms/internal/actor/record"
 	"github.com/limpet-games/limpet/rooms/internal/save/codec"
-	"github.com/limpet-games/limpet/test/support/methods"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -79,14 +78,14 @@ func newWorld(t fataler) *world {
 		t: t, now: time.Unix(1000, 0), byMember: map[wire.MemberID]*player{},
 		sent: map[rooms.MemberID][]sentMark{}, lineage: map[wire.Epoch]wire.Epoch{},
 	}
-	kind, err := methods.Routed(rooms.Kind{
+	kind, err := rooms.Kind{
 		Name: "scribe", New: func() rooms.Handler {
 			s := &scribe{w: w}
 			s.book.Applied = map[string][]uint64{}
 			return s
-		},
+		}, Routes: playRoutes,
 		MaxMembers: 5, Grace: 5 * time.Second, ResumeMessages: 12, ResumeBytes: 1 << 10, Durability: rooms.Checkpoint(time.Second),
-	}).Checked()
+	}.Checked()
 	w.must(err)
 	w.kind = kind
 	w.boot()
@@ -381,7 +380,7 @@ func (w *world) move(arg uint32) {
 			}
 		}
 	}
-	next, err := newRouted(cfg, w.now)
+	next, err := New(cfg, w.now)
 	w.must(err)
 	w.room = next
 	w.moves++

@@ -190,7 +190,7 @@ func TestSomeKindsNeedTheirInputsImmediately(t *testing.T) {
 		"journaled": {Durability: rooms.Journal()}, "slow ticks": {TickRate: 10}, "small mailbox": {Mailbox: 16},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			k.Name, k.New = "reticent", func() rooms.Handler { return &savedReticent{} }
+			k.Name, k.New, k.Routes = "reticent", func() rooms.Handler { return &savedReticent{} }, tallyRoutes
 			l, _, _ := joined(t, start(t, newMemStore(), "a#1", k), "reticent/one")
 			g := clockedGateway{l, time.Now()}
 			g.run(3*time.Second, 0)

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
+	"github.com/limpet-games/limpet/test/support/oldlead"
 )
 
 // Go is the input after which all members are led on.
@@ -49,7 +49,7 @@ func (h *hall) Input(r rooms.Room, _ rooms.Member, data []byte) error {
 		all = append(all, m)
 	}
 	team := func(m rooms.Member) any { return []byte("team of " + h.state.Data[m.ID()]) }
-	if _, err := methods.Lead(r, rooms.To{Kind: "hall", Join: team}, all...); err != nil {
+	if _, err := oldlead.Start(r, rooms.To{Kind: "hall", Join: team}, all...); err != nil {
 		r.Log().Error("members are not led on", "err", err)
 	}
 	return nil

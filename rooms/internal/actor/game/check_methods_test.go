@@ -6,13 +6,10 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 type plain struct{}
 
-func (plain) Join(rooms.Room, rooms.Member, []byte) error  { return nil }
-func (plain) Input(rooms.Room, rooms.Member, []byte)       {}
 func (plain) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
 
 type ticksWithoutTime struct{ plain }
@@ -28,7 +25,7 @@ type ticksOnPointer struct{ plain }
 func (*ticksOnPointer) Tick(rooms.Room, time.Duration) {}
 
 func TestTickRateWantsTick(t *testing.T) {
-	kind := methods.Routed(rooms.Kind{Name: "k", TickRate: 20, New: func() rooms.Handler { return plain{} }})
+	kind := rooms.Kind{Name: "k", TickRate: 20, New: func() rooms.Handler { return plain{} }}
 	if err := Check(kind); err == nil || !strings.Contains(err.Error(), "kind k: TickRate is 20, but handler game.plain has no method Tick") {
 		t.Errorf("without Tick: %v", err)
 	}
@@ -53,7 +50,7 @@ func TestMethodsThatWouldNeverBeCalledAreRefused(t *testing.T) {
 		{&ticksOnPointer{}, ""},
 		{plain{}, ""},
 	} {
-		kind := methods.Routed(rooms.Kind{Name: "k", New: func() rooms.Handler { return tt.handler }})
+		kind := rooms.Kind{Name: "k", New: func() rooms.Handler { return tt.handler }}
 		err := new(Game).Make(&kind)
 		switch {
 		case tt.want == "" && err != nil:

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 type (
@@ -38,7 +37,7 @@ func TestSharedIsCheckedAtStart(t *testing.T) {
 		{&otherShared{}, ""},
 		{&showsTable{}, ""},
 	} {
-		kind := methods.Routed(rooms.Kind{Name: "k", New: func() rooms.Handler { return c.handler }})
+		kind := rooms.Kind{Name: "k", New: func() rooms.Handler { return c.handler }}
 		if err := Check(kind); c.want == "" && err != nil || c.want != "" && (err == nil || err.Error() != c.want) {
 			t.Errorf("%T: got  %v\nwant %s", c.handler, err, c.want)
 		}

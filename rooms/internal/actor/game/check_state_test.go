@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
-	"github.com/limpet-games/limpet/test/support/methods"
 )
 
 type (
@@ -75,7 +74,7 @@ func TestKindThatWouldLoseDataIsRefused(t *testing.T) {
 		{handler: &holds[any]{state: 1}},
 		{handler: &holds[any]{state: lowerCase{gold: 1}}, want: "State.(game.lowerCase).gold"},
 	} {
-		k := methods.Routed(rooms.Kind{Name: "k", Durability: c.durability, New: func() rooms.Handler { return c.handler }})
+		k := rooms.Kind{Name: "k", Durability: c.durability, New: func() rooms.Handler { return c.handler }}
 		var g Game
 		err := g.Make(&k)
 		if err == nil {
