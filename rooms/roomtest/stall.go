@@ -42,7 +42,7 @@ func (s *stall) End() bool {
 func (*stall) Returned(call.Handler, string, error) {}
 
 // Stall makes the next call of the handler take d of virtual time. That call is
-// the next input, or the next tick if no input comes first. Ticks and timers
+// the next input, or else the next tick or timer. Ticks and timers
 // that become due in the meantime run late, and if ticks are skipped, Tick
 // receives a larger dt.
 //

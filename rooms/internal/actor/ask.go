@@ -111,8 +111,8 @@ func (r *Room) Ended() (code wire.Code, text string, ended bool) {
 // Listing returns the room's listing, and resets its Changed flag.
 func (r *Room) Listing() seating.Listing {
 	applicants := 0
-	if r.admitting != nil {
-		applicants = r.admitting.queue.Seatless()
+	if r.rare.admitting != nil {
+		applicants = r.rare.admitting.queue.Seatless()
 	}
 	return r.seating.TakeListing(applicants)
 }

@@ -140,7 +140,7 @@ func TestBadCheckpoints(t *testing.T) {
 	}{
 		"empty":         {[]byte{}, "EOF"},
 		"garbage":       {[]byte("not CBOR at all"), "cbor"},
-		"format":        {change(func(s *checkpoint.Body) { s.Format = 4 }), "format 4: this build reads 1 to 3"},
+		"format":        {change(func(s *checkpoint.Body) { s.Format = 99 }), "format 99: this build reads 1 to "},
 		"random source": {change(func(s *checkpoint.Body) { s.Rand = nil }), "invalid PCG"},
 		"member twice":  {change(func(s *checkpoint.Body) { s.Members[1].ID = s.Members[0].ID }), "member 1: invalid id, or listed twice"},
 		"member 0":      {change(func(s *checkpoint.Body) { s.Members[1].ID = 0 }), "member 0"},

@@ -115,7 +115,7 @@ func (r *Room) Skip(now time.Time, p Port, w peer.Who, from, to wire.Input) {
 
 // Leave handles a member's final input, which ends the membership.
 func (r *Room) Leave(now time.Time, p Port, w peer.Who, n wire.Input) {
-	if r.spectating != nil && peer.IsSpectator(w.Member) && r.beginEvent(now) {
+	if r.rare.spectating != nil && peer.IsSpectator(w.Member) && r.beginEvent(now) {
 		r.members.Out.Feed.Leave(p, w)
 		return
 	}

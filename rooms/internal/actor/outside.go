@@ -40,7 +40,7 @@ type AdmitResult struct {
 	Err         error
 }
 
-func (a AdmitResult) apply(r *Room) { r.admitting.queue.Finish(a.Application, a.Data, a.Err) }
+func (a AdmitResult) apply(r *Room) { r.rare.admitting.queue.Finish(a.Application, a.Data, a.Err) }
 
 // SeatResult is the result of Outside.RequestSeats.
 type SeatResult struct {

@@ -19,6 +19,24 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/actor/travel"
 )
 
+// rareParts has the parts that most rooms never use, so that they take no space in those. Each is nil until the room needs it.
+type rareParts struct {
+	spectating *spectating
+	travel     *travel.Part
+	admitting  *admitting
+}
+
+// noRareParts is shared by all rooms that have none. It is never written; see ownRare.
+var noRareParts rareParts
+
+// ownRare returns r.rare for a change.
+func (r *Room) ownRare() *rareParts {
+	if r.rare == &noRareParts {
+		r.rare = new(rareParts)
+	}
+	return r.rare
+}
+
 // eachPart calls f for the parts that the room uses. It is the only list of parts. A part may rely on those before it having
 // had their turn.
 //
@@ -37,17 +55,17 @@ func (r *Room) eachPart(b *checkpoint.Body, f func(part.Part)) {
 	if r.sharing != nil {
 		f(r.sharing)
 	}
-	if r.spectating != nil {
-		f(r.spectating)
+	if r.rare.spectating != nil {
+		f(r.rare.spectating)
 	}
 	if r.lag != nil {
 		f(r.lag)
 	}
-	if r.travel != nil || restores && travel.IsIn(b) {
+	if r.rare.travel != nil || restores && travel.IsIn(b) {
 		f(r.ownTravel())
 	}
-	if r.admitting != nil {
-		f(r.admitting)
+	if r.rare.admitting != nil {
+		f(r.rare.admitting)
 	}
 	if restores && b.Messages != nil || !restores && r.mail != nil {
 		f(r.ownMail())
@@ -102,7 +120,7 @@ func (r *Room) openParts(cfg *Config) (err error) {
 		r.ownTasks()
 	}
 	if e.Kind.MaxSpectators > 0 {
-		r.spectating = newSpectating(e, members, &r.ending)
+		r.ownRare().spectating = newSpectating(e, members, &r.ending)
 	}
 	if e.Share != nil {
 		r.sharing = newSharing(e, &r.calls, members, &r.lifetime, &r.encoder)
@@ -123,7 +141,7 @@ func (r *Room) ownMail() *messaging.Part {
 }
 
 func (r *Room) ownTravel() *travel.Part {
-	if r.travel == nil {
+	if r.rare.travel == nil {
 		cfg := travel.Config{
 			Remove: r.remove, SetAway: r.setAway, Kick: r.api.Kick, SendHeld: r.sendHeld,
 			Seating: &r.seating, Responses: &r.responses, Retry: &r.retry, Receipts: &r.commands,
@@ -132,16 +150,16 @@ func (r *Room) ownTravel() *travel.Part {
 		if r.from != nil {
 			cfg.LoadedAt = r.from.Time
 		}
-		r.travel = travel.New(&r.env, &r.calls, &r.members, cfg)
+		r.ownRare().travel = travel.New(&r.env, &r.calls, &r.members, cfg)
 	}
-	return r.travel
+	return r.rare.travel
 }
 
 func (r *Room) ownAdmitting() *admitting {
-	if r.admitting == nil {
-		r.admitting = newAdmitting(&r.env, &r.members, &r.seating, r.attach, r.refuseNew)
+	if r.rare.admitting == nil {
+		r.ownRare().admitting = newAdmitting(&r.env, &r.members, &r.seating, r.attach, r.refuseNew)
 	}
-	return r.admitting
+	return r.rare.admitting
 }
 
 func (r *Room) ownTasks() *tasking {

@@ -103,7 +103,7 @@ func (r *Room) Share(now time.Time) {
 		r.env.Share.Update(false)
 		r.env.Share.EndBatch()
 	}
-	if r.spectating != nil && r.beginEvent(now) {
+	if r.rare.spectating != nil && r.beginEvent(now) {
 		r.members.Out.Feed.Play(false)
 	}
 }
@@ -114,7 +114,7 @@ func (r *Room) ShareNow(now time.Time, verify bool) (err error) {
 	if r.sharing != nil && r.beginEvent(now) && !r.env.Closed() {
 		err = r.sharing.updateNow(verify)
 	}
-	if r.spectating != nil && r.beginEvent(now) {
+	if r.rare.spectating != nil && r.beginEvent(now) {
 		r.members.Out.Feed.Play(true)
 	}
 	return err
@@ -124,7 +124,7 @@ func (r *Room) ShareNow(now time.Time, verify bool) (err error) {
 func (r *Room) Behind(now time.Time, p Port, w peer.Who) {
 	if m := r.holder(now, p, w); m != nil {
 		m.Owe()
-	} else if r.spectating != nil {
+	} else if r.rare.spectating != nil {
 		r.members.Out.Feed.Behind(p, w)
 	}
 }

@@ -61,7 +61,7 @@ func Prepare(cfg Config, now time.Time) (*Room, error) {
 	}
 	hasEntries := len(from.stored.Entries) > 0
 	from.outage = outage.Start{Age: cfg.Age, DownSince: cfg.DownSince, Rewind: cfg.Rewind, HasJournal: hasEntries}
-	r := &Room{from: from, env: env.Env{
+	r := &Room{from: from, rare: &noRareParts, env: env.Env{
 		Kind: cfg.Kind, Room: cfg.Room, Incarnation: cfg.Incarnation, Epoch: cfg.Epoch, Log: cfg.Log,
 		Host: env.Host{
 			Name: cfg.Host, Build: cfg.Build, Builds: cfg.Builds, PerUser: cfg.PerUser, Writes: cfg.Writes, Aliases: cfg.Aliases,
@@ -251,7 +251,7 @@ func (r *Room) start(age time.Duration, paused bool) {
 		why = rooms.Start{Why: rooms.Moved}
 	}
 	r.calls.Start(why)
-	if why.Why == rooms.Restored && r.spectating != nil && e.Share != nil && e.Failure == nil {
+	if why.Why == rooms.Restored && r.rare.spectating != nil && e.Share != nil && e.Failure == nil {
 		r.members.Out.Feed.Backdate(age, func() { e.Share.Update(false) })
 	}
 	r.runTimers()

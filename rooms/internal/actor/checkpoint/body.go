@@ -29,9 +29,11 @@ const (
 	BaseFormat     = 1
 	TasksFormat    = 2
 	ExtendedFormat = 3
+
+	LatestFormat = ExtendedFormat // the highest that this build reads
 )
 
-// Body is the body of a checkpoint, encoded as CBOR.
+// Body is the body of a checkpoint, encoded as CBOR. The embedded transfer.Saved has further keys. Those from 150 on are unused.
 type Body struct {
 	Format   int               `cbor:"0,keyasint"`
 	Epoch    wire.Epoch        `cbor:"1,keyasint"`
@@ -114,8 +116,8 @@ func Decode(body []byte) (*Body, error) {
 	if err := codec.Decoding.Unmarshal(body, &s); err != nil {
 		return nil, err
 	}
-	if s.Format < BaseFormat || s.Format > ExtendedFormat {
-		return nil, fmt.Errorf("unsupported format %d: this build reads %d to %d", s.Format, BaseFormat, ExtendedFormat)
+	if s.Format < BaseFormat || s.Format > LatestFormat {
+		return nil, fmt.Errorf("unsupported format %d: this build reads %d to %d", s.Format, BaseFormat, LatestFormat)
 	}
 	return &s, s.flagAlarms()
 }

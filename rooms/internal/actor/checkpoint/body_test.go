@@ -19,7 +19,7 @@ func TestEditsKeepTheKeysOfOtherBuilds(t *testing.T) {
 	if b, err := Decode(body); err != nil || b.Closed || !b.Stopped {
 		t.Errorf("the reopened room is %+v, error %v", b, err)
 	}
-	if _, err := Decode(MustEncode(map[int]any{0: ExtendedFormat + 1})); err == nil {
+	if _, err := Decode(MustEncode(map[int]any{0: LatestFormat + 1})); err == nil {
 		t.Error("a later format is accepted")
 	}
 }

@@ -7,9 +7,11 @@
 //
 //   - What Save stores is in checkpoints, in a journal's results, in deltas, in copies and in migrations. The part only
 //     has to report each change to Env.Commit, and to make none while Env.ReadOnly is set.
-//   - A deadline that Due returns is a timer to the room. It waits during an outage until the members are back, the
-//     handler's time stops short of it meanwhile, and a replay fires it at the same point.
-//   - If the handler panics in a call of call.Caller, the room starts again from the store, and skips that call.
+//   - A deadline that Due returns waits during an outage until the members are back, and a replay fires it at the same
+//     point. Deadlines are in Clock.Now. One that is set during an outage is not extended afterwards, as a timer is, so
+//     do not let the handler compare it with its own Now.
+//   - If the handler panics in a call of call.Caller, the room starts again from the store, and skips that call. If the
+//     same method keeps failing, the room skips it until another build runs. Package retry keeps calls that must not be lost.
 package part
 
 import (

@@ -100,7 +100,9 @@ func OfCall(kind Kind, member wire.MemberID, name string, occasion uint64) ID {
 }
 
 // CallNames returns all names that [ID.Call] can return.
-func CallNames() []string { return append([]string{"Command", "Receive"}, callNames[1:Send]...) }
+func CallNames() []string {
+	return slices.Concat([]string{"Command", "Receive"}, callNames[1:Send], callNames[Send+1:]) // Send is never a call
+}
 
 // Call returns the name of the method that p identifies, or "" if p identifies
 // an input.
