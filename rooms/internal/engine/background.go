@@ -13,38 +13,47 @@ const maxIdleBackground = 1000
 type backgroundRooms struct {
 	maxRooms int
 
-	mu  sync.RWMutex
-	all map[*room]*expiry // guarded by mu; nil unless the room was started for its end
+	mu       sync.RWMutex
+	all      map[*room]struct{} // guarded by mu
+	expiring map[*room]*expiry  // guarded by mu; the rooms that were started for their end, which may have members from a crash
 }
 
 func (b *backgroundRooms) add(r *room) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !r.hasEnded() {
-		b.all[r] = nil
+		b.all[r] = struct{}{}
 	}
 }
 
-// setExpiry makes r expire, if it is still a background room.
+// setExpiry makes r expire, unless it is nil or has ended.
 func (b *backgroundRooms) setExpiry(r *room, e *expiry) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if _, is := b.all[r]; is {
-		b.all[r] = e
+	if r != nil && !r.hasEnded() {
+		b.expiring[r] = e
 	}
 }
 
 func (b *backgroundRooms) expiryOf(r *room) *expiry {
 	b.mu.RLock()
 	defer b.mu.RUnlock()
-	return b.all[r]
+	return b.expiring[r]
 }
 
-// remove is called when a room ends, or gets its first member.
-func (b *backgroundRooms) remove(r *room) {
+// joined is called when a room first has members.
+func (b *backgroundRooms) joined(r *room) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	delete(b.all, r)
+}
+
+// ended is called when a room has ended.
+func (b *backgroundRooms) ended(r *room) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	delete(b.all, r)
+	delete(b.expiring, r)
 }
 
 // space returns how many more may start on a host with so many rooms. They take up to half of what others leave free.

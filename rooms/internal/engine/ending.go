@@ -202,7 +202,7 @@ func (r *room) remove(next *pendingActivation) {
 	}
 	r.timer.Stop()
 	r.pacing.Leave(&h.table.phases)
-	h.reminders.background.remove(r)
+	h.reminders.background.ended(r)
 	if left := r.tasks.End(); !left { // otherwise they have the reminder
 		r.reminded.End(h.reminders.writer, r.claim, r.close != nil)
 	}

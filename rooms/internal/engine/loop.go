@@ -378,7 +378,7 @@ func (r *room) checkpointOrEnd(now time.Time) error {
 	r.save.Checkpoint(now)
 	r.reserved.Expire(now)
 	if r.idle.FirstJoin(r.actor.Roster().Len()) {
-		r.host.reminders.background.remove(r)
+		r.host.reminders.background.joined(r)
 	}
 	r.noteEmpty(now, ended)
 	if due := r.idleAt(); !due.IsZero() && !r.save.Paused() && !now.Before(due) {

@@ -64,7 +64,7 @@ func newReminders(cfg *Config, clock *clock.Clock, kinds map[string]*rooms.Kind,
 		store: cfg.Store, slots: make(chan struct{}, cfg.maxReminded),
 	}
 	m.polls = storehealth.NewRejections(cfg.Log, "store rejects polls for reminders: alarms of unloaded rooms do not fire")
-	m.background.maxRooms, m.background.all = cfg.MaxRooms, map[*room]*expiry{}
+	m.background.maxRooms, m.background.all, m.background.expiring = cfg.MaxRooms, map[*room]struct{}{}, map[*room]*expiry{}
 	m.build = cmp.Or(cfg.build, version.Build())
 	m.writes = storehealth.NewRejections(cfg.Log, "store rejects reminders: rooms with new alarms, tasks or messages are not saved")
 	m.writer = reminder.NewWriter(reminder.WriterConfig{

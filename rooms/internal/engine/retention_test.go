@@ -91,6 +91,27 @@ func TestCrashedRoomsEnd(t *testing.T) {
 	})
 }
 
+// The members that a crashed room still has are no new players, so they do not put off its expiry.
+func TestReleasedRoomExpiresWithItsMembers(t *testing.T) {
+	for range 5 { // its first step races with its start
+		synctest.Test(t, func(t *testing.T) {
+			mem := newMemStore()
+			h := start(t, mem, "a#1", keptKind())
+			joined(t, h, "tally/played")
+			time.Sleep(time.Minute)
+			claim := h.table.find("tally/played").claim
+			h.store.fail(errDown)
+			h.stop()
+			time.Sleep(time.Minute)
+			start(t, mem, "b#1", keptKind()).Records.ReleaseSoon(claim)
+			time.Sleep(time.Hour + 2*sweepInterval)
+			if mem.has("tally/played") {
+				t.Error("the room is still there")
+			}
+		})
+	}
+}
+
 // TestFormerRoomsStay: a build that takes a kind's durability away does not sweep away what the one before has saved.
 func TestFormerRoomsStay(t *testing.T) {
 	idle := 3 * time.Hour
