@@ -5,6 +5,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"github.com/limpet-games/limpet/internal/base/sys/metric"
 )
 
 // metrics are those of a host's saves.
@@ -52,15 +54,15 @@ func newMetrics(reg prometheus.Registerer, budget func() Budget) *metrics {
 			Name: "limpet_checkpoint_age_seconds", Help: "Age of the oldest change in a checkpoint when it was stored.",
 			Buckets: prometheus.ExponentialBuckets(0.01, 2, 14),
 		}, byKind),
-		scheduled: f.NewCounterVec(prometheus.CounterOpts{
+		scheduled: metric.CountersIn(reg, prometheus.CounterOpts{
 			Name: "limpet_checkpoint_scheduled_total", Help: "Checkpoints of running rooms, by kind and reason.",
-		}, []string{"kind", "reason"}),
-		refused: f.NewCounterVec(prometheus.CounterOpts{
+		}, metric.By("kind"), metric.By("reason")),
+		refused: metric.CountersIn(reg, prometheus.CounterOpts{
 			Name: "limpet_checkpoint_refused_total", Help: "Checkpoints that could not be encoded or were rejected by the store.",
-		}, byKind),
-		degraded: f.NewCounterVec(prometheus.CounterOpts{
+		}, metric.By("kind")),
+		degraded: metric.CountersIn(reg, prometheus.CounterOpts{
 			Name: "limpet_journal_degraded_total", Help: "Times a room continued without its journal.",
-		}, byKind),
+		}, metric.By("kind")),
 		paused: f.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "limpet_journal_frozen_rooms", Help: "Rooms paused by journal lag.",
 		}, byKind),

@@ -30,6 +30,15 @@ func Counters(opts prometheus.CounterOpts, labels ...Label) *prometheus.CounterV
 	return v
 }
 
+// CountersIn is like Counters, and registers them unless reg is nil.
+func CountersIn(reg prometheus.Registerer, opts prometheus.CounterOpts, labels ...Label) *prometheus.CounterVec {
+	v := Counters(opts, labels...)
+	if reg != nil {
+		reg.MustRegister(v)
+	}
+	return v
+}
+
 func begin(v *prometheus.CounterVec, labels []Label, values []string) {
 	if len(labels) == 0 {
 		v.WithLabelValues(values...)

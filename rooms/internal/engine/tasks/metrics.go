@@ -6,6 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
+	"github.com/limpet-games/limpet/internal/base/sys/metric"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/task"
 )
@@ -19,9 +20,9 @@ type taskMetrics struct {
 func newTaskMetrics(reg prometheus.Registerer, kinds map[string]*rooms.Kind) *taskMetrics {
 	f := promauto.With(reg)
 	m := &taskMetrics{
-		runs: f.NewCounterVec(prometheus.CounterOpts{
+		runs: metric.CountersIn(reg, prometheus.CounterOpts{
 			Name: "limpet_task_runs_total", Help: "Task attempts, by result: done, failed (permanently) or again (will be retried).",
-		}, []string{"kind", "task", "result"}),
+		}, metric.By("kind"), metric.By("task"), metric.By("result")),
 		took: f.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "limpet_task_seconds", Help: "Duration of task attempts.", Buckets: prometheus.ExponentialBuckets(0.001, 2, 16),
 		}, []string{"kind"}),
