@@ -52,7 +52,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        suite: [race, replay, long, mutations, sim, fuzz, lint, docs, systems, e2e, realtime, csharp, godot, sim-redis, valkey, network, portable, browser, firefox-webkit, bench, hostile]
+        suite: [replay, long, lint, docs, systems, e2e, realtime, csharp, godot, sim-redis, valkey, network, portable, browser, firefox-webkit, bench, hostile, race, mutations, sim, fuzz]
     uses: ./.github/workflows/make.yaml
     with:
       command: KILLS=20 test/summarize ${{ matrix.suite }} # only the engines' suites read KILLS

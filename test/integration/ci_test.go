@@ -127,12 +127,14 @@ func TestCIFailsWithAnySuite(t *testing.T) {
 	}
 }
 
-func TestCINamesWhatItCannotInstall(t *testing.T) {
+// The first suite has taken ten times as long as listed, so the second would not end within the hour that is left.
+func TestCINamesWhatItLeavesOut(t *testing.T) {
 	t.Parallel()
 	r := newCIRepo(t)
-	r.must(`printf '%s\n' 'godot clock optional' 'docs spare' >test/suites.txt`)
-	out := r.must("UNAVAILABLE=godot test/summarize")
-	named := regexp.MustCompile(`Left out: godot, .*installed`)
+	r.must(`printf '%s\n' 'go quick 100' 'race compute 400' 'godot clock 1 optional' 'docs compute 10' >test/suites.txt`)
+	r.must("mkdir results && echo 'go 1000 1000 2 0 100 ok' >results/table")
+	out := r.must("UNAVAILABLE=godot TEST_RESULTS=results TEST_DEADLINE=$(($(date +%s) + 3600)) test/summarize")
+	named := regexp.MustCompile(`Left out: godot, .*installed.*\nLeft out: race, .*in time`)
 	if events := r.must("cat events"); events != "+docs\n-docs\n" || !named.MatchString(out) {
 		t.Errorf("the events are %q, and the output:\n%s", events, out)
 	}
@@ -141,8 +143,8 @@ func TestCINamesWhatItCannotInstall(t *testing.T) {
 func TestCIRunsSuitesAloneOnASlowMachine(t *testing.T) {
 	t.Parallel()
 	r := newCIRepo(t)
-	r.must(`printf '%s\n' 'e2e clock' 'browser clock' >test/suites.txt && sed -i '2a sleep 0.5' test/suite`)
-	r.must("mkdir results && echo 'go 700 700 2 0 quick ok' >results/table && TEST_RESULTS=results test/summarize")
+	r.must(`printf '%s\n' 'e2e clock 1' 'browser clock 1' >test/suites.txt && sed -i '2a sleep 0.5' test/suite`)
+	r.must("mkdir results && echo 'go 700 700 2 0 100 ok' >results/table && TEST_RESULTS=results test/summarize")
 	if events := r.must("cat events"); events != "+e2e\n-e2e\n+browser\n-browser\n" {
 		t.Errorf("the events are %q", events)
 	}
