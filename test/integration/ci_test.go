@@ -78,7 +78,7 @@ func TestCIRunsEverySuiteOnce(t *testing.T) {
 		r := newCIRepo(t)
 		all, spare := r.listed("."), r.listed("spare")
 		phaseOf := map[string]string{}
-		most := map[string]int{"quick": 1, "compute": 2, "spare": 1, "clock": 3, "browser": 1, "alone": 1}
+		most := map[string]int{"quick": 1, "busy": 1, "compute": 2, "spare": 1, "clock": 3, "browser": 1, "alone": 1}
 		for phase := range most {
 			for _, suite := range r.listed(phase) {
 				phaseOf[suite] = phase

@@ -93,18 +93,20 @@ func TestCrashedRoomsEnd(t *testing.T) {
 
 // The members that a crashed room still has are no new players, so they do not put off its expiry.
 func TestReleasedRoomExpiresWithItsMembers(t *testing.T) {
+	kind := tallyKind()
+	kind.KeepFor = 4 * time.Minute // and so a sweep each minute
 	for range 5 { // its first step races with its start
 		synctest.Test(t, func(t *testing.T) {
 			mem := newMemStore()
-			h := start(t, mem, "a#1", keptKind())
+			h := start(t, mem, "a#1", kind)
 			joined(t, h, "tally/played")
-			time.Sleep(time.Minute)
+			time.Sleep(10 * time.Second)
 			claim := h.table.find("tally/played").claim
 			h.store.fail(errDown)
 			h.stop()
-			time.Sleep(time.Minute)
-			start(t, mem, "b#1", keptKind()).Records.ReleaseSoon(claim)
-			time.Sleep(time.Hour + 2*sweepInterval)
+			time.Sleep(10 * time.Second)
+			start(t, mem, "b#1", kind).Records.ReleaseSoon(claim)
+			time.Sleep(7 * time.Minute)
 			if mem.has("tally/played") {
 				t.Error("the room is still there")
 			}
