@@ -95,7 +95,7 @@ func TestCrashedRoomsEnd(t *testing.T) {
 func TestReleasedRoomExpiresWithItsMembers(t *testing.T) {
 	kind := tallyKind()
 	kind.KeepFor = 4 * time.Minute // and so a sweep each minute
-	for range 5 { // its first step races with its start
+	for range 5 {                  // its first step races with its start
 		synctest.Test(t, func(t *testing.T) {
 			mem := newMemStore()
 			h := start(t, mem, "a#1", kind)

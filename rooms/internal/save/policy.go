@@ -18,14 +18,14 @@ type reason uint8
 
 // The reasons.
 const (
-	noReason     reason = iota // no checkpoint is wanted
-	periodic               // the room has changed, and its interval has passed
-	awaited                // something is confirmed only once it is stored, such as a kick or a step of a transfer
-	forMail               // messages between rooms leave, or are acknowledged, only once they are stored
-	forJournal                // the journal is long, or cannot continue without a checkpoint
-	retry                  // the store lacks the last one
-	repeat                 // the store may lose the last one in a failover, and no other would follow
-	afterStart                  // the instance has started, and nothing has happened since
+	noReason   reason = iota // no checkpoint is wanted
+	periodic                 // the room has changed, and its interval has passed
+	awaited                  // something is confirmed only once it is stored, such as a kick or a step of a transfer
+	forMail                  // messages between rooms leave, or are acknowledged, only once they are stored
+	forJournal               // the journal is long, or cannot continue without a checkpoint
+	retry                    // the store lacks the last one
+	repeat                   // the store may lose the last one in a failover, and no other would follow
+	afterStart               // the instance has started, and nothing has happened since
 
 	// reasons is the number of reasons, including noReason.
 	reasons
@@ -41,8 +41,8 @@ type changes uint8
 
 // The kinds of changes.
 const (
-	unchanged changes = iota
-	onlyStarted           // at most by what its start has done, which the next start would do again
+	unchanged   changes = iota
+	onlyStarted         // at most by what its start has done, which the next start would do again
 	changed
 )
 
@@ -51,7 +51,7 @@ type waiter uint8
 
 // The waiters, from the most patient to the least.
 const (
-	nobody       waiter = iota
+	nobody            waiter = iota
 	mailWaits                // only messages between rooms
 	playerWaits              // such messages, and a player waits for their outcome
 	confirmationWaits        // anything else
