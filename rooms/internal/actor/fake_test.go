@@ -407,8 +407,7 @@ func (plain) Leave(rooms.Room, rooms.Member, rooms.Reason) {}
 // holds is a handler whose state is an S.
 type holds[S any] struct {
 	rooms.Base
-	setting int `cbor:"-"`
-	state   S
+	state S
 }
 
 func (h *holds[S]) State() any { return &h.state }

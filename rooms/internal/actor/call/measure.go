@@ -41,7 +41,7 @@ func (c *Caller) Measure(h rooms.Measured, b []Number) []Number {
 
 func numberName(s string) bool {
 	for i := range len(s) {
-		if c := s[i]; !(c >= 'a' && c <= 'z' || c >= '0' && c <= '9' || c == '_') {
+		if c := s[i]; (c < 'a' || c > 'z') && (c < '0' || c > '9') && c != '_' {
 			return false
 		}
 	}

@@ -176,7 +176,7 @@ func fieldOf(s reflect.StructField, index []int) (f field, inner reflect.Type, o
 		t = t.Elem()
 	}
 	tag := gotype.SavedTagOf(s)
-	if tag.Skip || !s.IsExported() && !(s.Anonymous && t.Kind() == reflect.Struct) {
+	if tag.Skip || !s.IsExported() && (!s.Anonymous || t.Kind() != reflect.Struct) {
 		return f, nil, false
 	}
 	if s.Anonymous && t.Kind() == reflect.Struct && t != timeType && tag.Name == "" {
