@@ -20,7 +20,6 @@ import (
 	"github.com/limpet-games/limpet/internal/node/datadir"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/node/supervisor"
-	"github.com/limpet-games/limpet/serve/internal/container"
 	"github.com/limpet-games/limpet/snapshot/redisstore"
 )
 
@@ -37,7 +36,7 @@ func (a *app) hosting() hosting {
 	if os.Getenv("INVOCATION_ID") != "" && os.Args[0] == (service{name: a.name}).program() { // systemd sets that variable
 		return hosting{}
 	}
-	return hosting{port: flags.Trim(os.Getenv("PORT")), container: container.Inside()}
+	return hosting{port: flags.Trim(os.Getenv("PORT")), container: inContainer()}
 }
 
 // chooseListen sets the default of --listen, and decides whether players may arrive without TLS.
@@ -94,7 +93,7 @@ func adviseOnVolume(err error) error {
 	switch {
 	case errors.Is(err, syscall.EROFS):
 		return fmt.Errorf("%w: mount a writable volume there, or choose another directory with --data", err)
-	case errors.Is(err, fs.ErrPermission) && container.Inside():
+	case errors.Is(err, fs.ErrPermission) && inContainer():
 		return fmt.Errorf("%w: give the volume to the container's user with chown -R %d:%d, or run the container as the volume's owner "+
 			"(docker run --user, fsGroup on Kubernetes, RAILWAY_RUN_UID=0 on Railway)", err, os.Geteuid(), os.Getegid())
 	case errors.Is(err, fs.ErrPermission):
@@ -104,7 +103,7 @@ func adviseOnVolume(err error) error {
 }
 
 // temporaryStorage describes where a directory is if the next deploy or reboot discards it, and otherwise returns "".
-var temporaryStorage = container.Temporary
+var temporaryStorage = whyTemporary
 
 // checkVolume returns what will be lost with the container or in a reboot, if anything. It fails for a new server whose players would
 // lose that for good. A server that has run in the directory before starts, because a refusal would save nothing.

@@ -10,7 +10,6 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/limpet-games/limpet/gateway/internal/proxyproto"
 	"github.com/limpet-games/limpet/internal/base/reason"
 )
 
@@ -71,7 +70,7 @@ func (a *acceptedConn) readProxyHeader() error {
 				}
 			}
 			return nil
-		case !errors.Is(err, proxyproto.ErrShort):
+		case !errors.Is(err, errShortProxyHeader):
 			return &net.OpError{Op: "read", Net: "tcp", Err: err} // net/http responds to other errors
 		}
 		var more [1 << 10]byte
@@ -89,25 +88,25 @@ var (
 )
 
 // proxiedClient returns the client address of a connection that starts with head, and the length of its PROXY header: 0
-// if there is none or peer is not trusted. It returns proxyproto.ErrShort if more bytes are needed.
+// if there is none or peer is not trusted. It returns errShortProxyHeader if more bytes are needed.
 func (srv *Server) proxiedClient(peer netip.Addr, head []byte) (client netip.Addr, n int, err error) {
 	if len(head) == 0 {
-		return peer, 0, proxyproto.ErrShort
+		return peer, 0, errShortProxyHeader
 	}
 	if !srv.cfg.ProxyProtocol && !srv.cfg.RequireProxyProtocol || !srv.TrustsProxy(peer) {
-		if proxyproto.Begins(head) {
+		if beginsProxyHeader(head) {
 			srv.warnings.proxyHeader.Once(&srv.setupLog).Stringer("address", peer).
 				Msg("rejecting connections that start with a PROXY header: " +
 					"add the load balancer to --trusted-proxies and set --proxy-protocol")
 		}
 		return peer, 0, nil
 	}
-	client, n, err = proxyproto.Parse(head)
+	client, n, err = parseProxyHeader(head)
 	if err == nil && n == 0 && srv.cfg.RequireProxyProtocol {
 		err = errNoProxyHeader
 	}
 	switch {
-	case errors.Is(err, proxyproto.ErrShort):
+	case errors.Is(err, errShortProxyHeader):
 		return peer, 0, err
 	case err != nil:
 		srv.sampledLog.Warn().Err(err).Stringer("from", peer).Msg("connection rejected")

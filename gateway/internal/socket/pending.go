@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/limpet-games/limpet/gateway/internal/proxyproto"
 	"github.com/limpet-games/limpet/gateway/internal/ws"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -232,7 +231,7 @@ func (c *Conn) writeFirst(p []byte) error {
 func (c *Conn) readProxyHeader(head []byte, more bool) []byte {
 	peer := c.from.addr()
 	client, n, err := c.srv.proxiedClient(peer, head)
-	if errors.Is(err, proxyproto.ErrShort) || n > 0 && more {
+	if errors.Is(err, errShortProxyHeader) || n > 0 && more {
 		c.handToHTTP(head, nil)
 		return nil
 	}

@@ -14,7 +14,6 @@ import (
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/ops/guest"
 	"github.com/limpet-games/limpet/internal/program/site/autotls"
-	"github.com/limpet-games/limpet/internal/program/site/canonical"
 	"github.com/limpet-games/limpet/internal/program/site/guestcode"
 	"github.com/limpet-games/limpet/internal/program/site/guestcookie"
 	"github.com/limpet-games/limpet/internal/program/site/pages"
@@ -52,7 +51,7 @@ func (s *settings) site(p *daemon.Wiring) (*site, error) {
 		t.files = http.NotFoundHandler()
 	}
 	t.own.HandleFunc("/", t.serveGame)
-	t.front = canonical.Handler(s.canonicalHosts(), t.own)
+	t.front = toCanonicalHost(s.canonicalHosts(), t.own)
 	return t, nil
 }
 
@@ -65,7 +64,7 @@ func (s *settings) canonicalHosts() []string {
 	case "off":
 		return nil
 	case "":
-		return canonical.Among(s.tls.acme.names())
+		return canonicalAmong(s.tls.acme.names())
 	}
 	name, _ := autotls.ParseDomain(s.canonical) // the flag has checked it
 	return []string{name}

@@ -1,4 +1,4 @@
-package canonical
+package gatewayd
 
 import (
 	"fmt"
@@ -10,7 +10,7 @@ import (
 
 // web/test/elsewhere.mjs runs the page in a browser.
 func TestOnlyVisitsToAnAliasAreRedirected(t *testing.T) {
-	h := Handler(Among([]string{"a.example", "www.b.example", "c.example", "b.example", "www.a.example"}), http.NotFoundHandler())
+	h := toCanonicalHost(canonicalAmong([]string{"a.example", "www.b.example", "c.example", "b.example", "www.a.example"}), http.NotFoundHandler())
 	const page, served = "Accept: text/html", "404"
 	for request, want := range map[string]string{
 		"GET https://www.a.example/?room=1":                               "308 https://a.example/?room=1",

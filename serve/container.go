@@ -1,5 +1,4 @@
-// Package container tells whether this process runs in a container, and which directories outlive that, or a reboot.
-package container
+package serve
 
 import (
 	"os"
@@ -9,22 +8,24 @@ import (
 	"strings"
 )
 
+// This file tells whether this process runs in a container, and which directories outlive that, or a reboot.
+
 // imageHome is the value of XDG_STATE_HOME in a game's image.
 const imageHome = "/var/lib/limpet"
 
 // platformVariables are set by Fly.io, Railway, Render, Coolify and Heroku.
 var platformVariables = []string{"FLY_MACHINE_ID", "RAILWAY_REPLICA_ID", "RENDER_INSTANCE_ID", "COOLIFY_CONTAINER_NAME", "DYNO"}
 
-// Inside reports whether this process runs in a container that a deploy replaces. An engine's marks, such as /.dockerenv, do not
+// inContainer reports whether this process runs in a container that a deploy replaces. An engine's marks, such as /.dockerenv, do not
 // show that: containers for development have them too, and Fly.io's machines do not.
-func Inside() bool {
+func inContainer() bool {
 	onPlatform := slices.ContainsFunc(platformVariables, func(name string) bool { return os.Getenv(name) != "" })
 	return onPlatform || os.Getpid() == 1 || os.Getenv("XDG_STATE_HOME") == imageHome
 }
 
-// Temporary describes the storage of an existing directory if a reboot discards it or, inside a container, the next deploy. Otherwise
+// whyTemporary describes the storage of an existing directory if a reboot discards it or, inside a container, the next deploy. Otherwise
 // it returns "".
-func Temporary(dir string, inside bool) (string, error) {
+func whyTemporary(dir string, inside bool) (string, error) {
 	dir, err := filepath.EvalSymlinks(dir)
 	if err != nil {
 		return "", err

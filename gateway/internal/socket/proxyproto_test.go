@@ -1,4 +1,4 @@
-package proxyproto
+package socket
 
 import (
 	"bytes"
@@ -10,7 +10,7 @@ import (
 
 // second makes a header of version 2.
 func second(act, family byte, rest string) string {
-	return binary2 + string([]byte{act, family, byte(len(rest) >> 8), byte(len(rest))}) + rest
+	return proxyV2 + string([]byte{act, family, byte(len(rest) >> 8), byte(len(rest))}) + rest
 }
 
 const (
@@ -36,38 +36,38 @@ var whole = map[string]string{
 	second(0x21, 0x11, four+strings.Repeat("\x04\x00\x0d padding ", 200)): "203.0.113.7",
 }
 
-func TestHeaders(t *testing.T) {
+func TestProxyHeadersAreParsed(t *testing.T) {
 	for h, want := range whole {
 		var client netip.Addr
 		if want != "" {
 			client = netip.MustParseAddr(want)
 		}
-		if got, n, err := Parse([]byte(h + "GET / HTTP/1.1\r\n")); got != client || n != len(h) || err != nil {
+		if got, n, err := parseProxyHeader([]byte(h + "GET / HTTP/1.1\r\n")); got != client || n != len(h) || err != nil {
 			t.Errorf("%q: %v, %d of %d bytes, %v", h, got, n, len(h), err)
 		}
 		for cut := range len(h) {
-			if _, _, err := Parse([]byte(h[:cut])); !errors.Is(err, ErrShort) {
+			if _, _, err := parseProxyHeader([]byte(h[:cut])); !errors.Is(err, errShortProxyHeader) {
 				t.Errorf("%q: %v", h[:cut], err)
 			}
 		}
 	}
 	for _, b := range []string{"GET / HTTP/1.1\r\n", "POST", "PROXYTCP4", "\r\n\r\nGET", "\x16\x03\x01"} {
-		if _, n, err := Parse([]byte(b)); n != 0 || err != nil || Begins([]byte(b)) {
+		if _, n, err := parseProxyHeader([]byte(b)); n != 0 || err != nil || beginsProxyHeader([]byte(b)) {
 			t.Errorf("%q is taken for a header: %d bytes, %v", b, n, err)
 		}
 	}
 }
 
-func TestBrokenHeaders(t *testing.T) {
+func TestBrokenProxyHeaders(t *testing.T) {
 	for _, b := range []string{
 		"PROXY \r\n", "PROXY TCP4\r\n", "PROXY TCP5 203.0.113.7 10.0.0.1 51234 443\r\n", "PROXY TCP4 203.0.113.7 10.0.0.1 51234\r\n",
 		"PROXY TCP4 203.0.113.7  10.0.0.1 51234 443\r\n", "PROXY TCP4 203.0.113.7 10.0.0.1 051234 443\r\n", "PROXY TCP4 203.0.113.7 10.0.0.1 51234 65536\r\n",
 		"PROXY TCP4 2001:db8::7 2001:db8::1 51234 443\r\n", "PROXY TCP6 203.0.113.7 10.0.0.1 51234 443\r\n", "PROXY TCP6 fe80::1%eth0 fe80::2 1 2\r\n",
 		"PROXY TCP4 203.0.113.7 10.0.0.1 51234 443\n" + strings.Repeat("x", 100), "PROXY UNKNOWN " + strings.Repeat("x", 100),
 		second(0x11, 0x11, four), second(0x22, 0x11, four), second(0x21, 0x41, four), second(0x21, 0x13, four), second(0x21, 0x11, four[:11]),
-		second(0x21, 0x21, four), second(0x21, 0x00, "whatever"), second(0x21, 0x11, strings.Repeat("x", MaxHeader)),
+		second(0x21, 0x21, four), second(0x21, 0x00, "whatever"), second(0x21, 0x11, strings.Repeat("x", maxProxyHeader)),
 	} {
-		if got, n, err := Parse([]byte(b)); err == nil || errors.Is(err, ErrShort) || n != 0 || got.IsValid() {
+		if got, n, err := parseProxyHeader([]byte(b)); err == nil || errors.Is(err, errShortProxyHeader) || n != 0 || got.IsValid() {
 			t.Errorf("%q: %v, %d bytes, %v", b, got, n, err)
 		}
 	}
@@ -75,23 +75,23 @@ func TestBrokenHeaders(t *testing.T) {
 
 // FuzzParse: what is taken for a header is one by its first bytes and within its
 // bound, whatever follows it, and more bytes never change a verdict.
-func FuzzParse(f *testing.F) {
+func FuzzParseProxyHeader(f *testing.F) {
 	for h := range whole {
 		f.Add([]byte(h), []byte("GET /"))
 	}
 	f.Fuzz(func(t *testing.T, head, more []byte) {
-		client, n, err := Parse(head)
+		client, n, err := parseProxyHeader(head)
 		switch {
-		case n < 0 || n > len(head) || n > MaxHeader:
+		case n < 0 || n > len(head) || n > maxProxyHeader:
 			t.Fatalf("%d bytes of %d", n, len(head))
-		case n > 0 && (err != nil || !Begins(head)), client.IsValid() && n == 0, client.Is4In6(), client.Zone() != "":
+		case n > 0 && (err != nil || !beginsProxyHeader(head)), client.IsValid() && n == 0, client.Is4In6(), client.Zone() != "":
 			t.Fatalf("%q: %v, %d bytes, %v", head, client, n, err)
-		case errors.Is(err, ErrShort) && len(head) >= MaxHeader:
+		case errors.Is(err, errShortProxyHeader) && len(head) >= maxProxyHeader:
 			t.Fatalf("%d bytes are too few", len(head))
-		case errors.Is(err, ErrShort):
+		case errors.Is(err, errShortProxyHeader):
 			return
 		}
-		again, m, later := Parse(append(bytes.Clone(head), more...))
+		again, m, later := parseProxyHeader(append(bytes.Clone(head), more...))
 		if again != client || m != n || (later == nil) != (err == nil) {
 			t.Fatalf("%q: %v, %d, %v; with %q behind it %v, %d, %v", head, client, n, err, more, again, m, later)
 		}

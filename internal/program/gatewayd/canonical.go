@@ -1,9 +1,4 @@
-// Package canonical sends the visitors of www.NAME to NAME, or those of NAME to www.NAME.
-//
-// Browsers keep a guest per origin, so a plain redirect would strand the guests of the other name, the alias. Instead
-// the alias responds with a page that takes its guest along; see move.html. Only navigations are redirected, so pages
-// that are open on the alias keep working.
-package canonical
+package gatewayd
 
 import (
 	_ "embed"
@@ -15,49 +10,55 @@ import (
 	"strings"
 )
 
+// This file sends the visitors of www.NAME to NAME, or those of NAME to www.NAME.
+//
+// Browsers keep a guest per origin, so a plain redirect would strand the guests of the other name, the alias. Instead
+// the alias responds with a page that takes its guest along; see move.html. Only navigations are redirected, so pages
+// that are open on the alias keep working.
+
 const (
 	movePath   = "/limpet/guest/move"
 	stayCookie = "limpet-stay" // the browser has a different guest under each name
 )
 
-//go:embed move.html
+//go:embed guest_move.html
 var moveHTML string
 
 var movePage = template.Must(template.New("").Parse(moveHTML))
 
-// other returns a name with "www." added or removed.
-func other(name string) string {
+// otherName returns a name with "www." added or removed.
+func otherName(name string) string {
 	if bare, ok := strings.CutPrefix(name, "www."); ok {
 		return bare
 	}
 	return "www." + name
 }
 
-// Among returns the first of each pair of names that differ only in "www.".
-func Among(names []string) (first []string) {
+// canonicalAmong returns the first of each pair of names that differ only in "www.".
+func canonicalAmong(names []string) (first []string) {
 	for i, name := range names {
-		if slices.Contains(names[i+1:], other(name)) {
+		if slices.Contains(names[i+1:], otherName(name)) {
 			first = append(first, name)
 		}
 	}
 	return first
 }
 
-// Handler redirects to the canonical hosts, which are in lower case, and passes other requests to next. A request's
+// toCanonicalHost redirects to the canonical hosts, which are in lower case, and passes other requests to next. A request's
 // URL.Scheme must be the client's.
-func Handler(hosts []string, next http.Handler) http.Handler {
+func toCanonicalHost(hosts []string, next http.Handler) http.Handler {
 	if len(hosts) == 0 {
 		return next
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		at := url.URL{Host: strings.ToLower(r.Host)}
 		name := at.Hostname()
-		alias := slices.Contains(hosts, other(name))
+		alias := slices.Contains(hosts, otherName(name))
 		if r.Method != http.MethodGet && r.Method != http.MethodHead || !alias && (r.URL.Path != movePath || !slices.Contains(hosts, name)) {
 			next.ServeHTTP(w, r)
 			return
 		}
-		to := url.URL{Scheme: r.URL.Scheme, Host: other(name), Path: r.URL.Path, RawPath: r.URL.RawPath, RawQuery: r.URL.RawQuery}
+		to := url.URL{Scheme: r.URL.Scheme, Host: otherName(name), Path: r.URL.Path, RawPath: r.URL.RawPath, RawQuery: r.URL.RawQuery}
 		if port := at.Port(); port != "" {
 			to.Host = net.JoinHostPort(to.Host, port)
 		}

@@ -1,4 +1,4 @@
-package rival
+package serve
 
 import (
 	"context"
@@ -15,16 +15,16 @@ func TestOnlyRunningServersAreRivals(t *testing.T) {
 	for _, apart := range []time.Duration{0, time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			store := memstore.New()
-			start := func(name string) (*Watch, func()) {
-				w := new(Watch)
+			start := func(name string) (*rivalWatch, func()) {
+				w := new(rivalWatch)
 				ctx, stop := context.WithCancel(t.Context())
 				go w.Run(ctx, store, name, zerolog.Nop())
 				return w, stop
 			}
-			keepsSeeing := func(w *Watch, want string) {
+			keepsSeeing := func(w *rivalWatch, want string) {
 				t.Helper()
 				for range 20 {
-					time.Sleep(interval)
+					time.Sleep(rivalInterval)
 					if got := w.Rival(); got != want {
 						t.Fatalf("the rival is %q, want %q", got, want)
 					}
@@ -39,11 +39,11 @@ func TestOnlyRunningServersAreRivals(t *testing.T) {
 
 			time.Sleep(apart)
 			second, stop := start("second")
-			time.Sleep(2 * interval)
+			time.Sleep(2 * rivalInterval)
 			keepsSeeing(first, "second")
 			keepsSeeing(second, "first")
 			stop()
-			time.Sleep(memory + interval)
+			time.Sleep(rivalMemory + rivalInterval)
 			keepsSeeing(first, "")
 		})
 	}
