@@ -251,7 +251,8 @@ func (r *Room) start(age time.Duration, paused bool) {
 		why = rooms.Start{Why: rooms.Moved}
 	}
 	r.calls.Start(why)
-	if why.Why == rooms.Restored && r.rare.spectating != nil && e.Share != nil && e.Failure == nil {
+	showsSpectatorsState := r.rare.spectating != nil && e.Share != nil
+	if why.Why == rooms.Restored && showsSpectatorsState && e.Failure == nil {
 		r.members.Out.Feed.Backdate(age, func() { e.Share.Update(false) })
 	}
 	r.runTimers()

@@ -41,7 +41,8 @@ func (c *Caller) Measure(h rooms.Measured, b []Number) []Number {
 
 func numberName(s string) bool {
 	for i := range len(s) {
-		if c := s[i]; (c < 'a' || c > 'z') && (c < '0' || c > '9') && c != '_' {
+		isLetter, isDigit := 'a' <= s[i] && s[i] <= 'z', '0' <= s[i] && s[i] <= '9'
+		if !isLetter && !isDigit && s[i] != '_' {
 			return false
 		}
 	}

@@ -176,10 +176,11 @@ func fieldOf(s reflect.StructField, index []int) (f field, inner reflect.Type, o
 		t = t.Elem()
 	}
 	tag := gotype.SavedTagOf(s)
-	if tag.Skip || !s.IsExported() && (!s.Anonymous || t.Kind() != reflect.Struct) {
+	isEmbeddedStruct := s.Anonymous && t.Kind() == reflect.Struct
+	if tag.Skip || !s.IsExported() && !isEmbeddedStruct {
 		return f, nil, false
 	}
-	if s.Anonymous && t.Kind() == reflect.Struct && t != timeType && tag.Name == "" {
+	if isEmbeddedStruct && t != timeType && tag.Name == "" {
 		return field{name: s.Name, index: index}, t, true
 	}
 	return field{name: cmp.Or(tag.Name, s.Name), tagged: tag.Given, omit: tag.Omit, numbered: tag.Numbered, index: index}, nil, true
