@@ -2,17 +2,16 @@
 import { post, Refused } from './api.js';
 import { ask, toast } from './asking.js';
 import { oneAtATime } from './common/buttons.js';
-import { h, sayOrHide } from './dom.js';
+import { h, sayOrHide, table } from './dom.js';
 import { changeTable, editButton, formatted } from './editor.js';
+import { columnsOf, isGroup, readableTime } from './lists.js';
 import { describedRoom } from './names.js';
 import { order } from './orders.js';
 import { count, message, some, visible } from './text.js';
 
 const MOST = 200; // entries of one map or list
 const OPEN_UP_TO = 12; // entries of a group that starts open
-
-/** @param {unknown} value @returns {value is Record<string, unknown>} */
-const isGroup = (value) => typeof value === 'object' && value !== null;
+const OPEN_ROWS = 25; // of a table that starts open
 
 /** Reads JSON. Anything else stays text, as do integers that would lose digits; the game's build checks the type. @param {string} text */
 function parse(text) {
@@ -26,6 +25,9 @@ function parse(text) {
 
 /** Sets an entry, also one with a name such as __proto__. @param {object} group @param {string} key @param {unknown} value */
 const put = (group, key, value) => Object.defineProperty(group, key, { value, enumerable: true, writable: true, configurable: true });
+
+/** Tells of the entries that are not drawn, if there are any. @param {number} size */
+const omitted = (size) => (size > MOST ? [h('p', { class: 'soft small' }, `The JSON has ${count(size - MOST)} more.`)] : []);
 
 export class Fields {
   /** The state that the form has started from. @type {import('./editor.js').Exported | null} */
@@ -91,23 +93,44 @@ export class Fields {
 
   /** @param {Record<string, unknown>} group @param {string[]} path @returns {HTMLElement[]} */
   #entries(group, path) {
-    const declared = this.#base?.order ?? [], place = (/** @type {string} */ key) => declared.indexOf([...path, key].join('.')) + 1 || declared.length + 1;
-    const keys = Object.keys(group), shown = keys.slice(0, MOST).sort((a, b) => place(a) - place(b));
+    const keys = Object.keys(group), shown = keys.slice(0, MOST).sort((a, b) => this.#place([...path, a]) - this.#place([...path, b]));
     const entries = shown.map((key) => {
       const value = group[key];
-      return isGroup(value) ? this.#group(value, [...path, key]) : this.#value(group, key, [...path, key]);
+      return isGroup(value) ? this.#group(value, [...path, key]) : h('label', {}, h('bdi', {}, visible(key)), this.#input(group, key, [...path, key]));
     });
-    const more = keys.length > MOST ? [h('p', { class: 'soft small' }, `The JSON has ${count(keys.length - MOST)} more.`)] : [];
-    return [...entries, ...more];
+    return [...entries, ...omitted(keys.length)];
+  }
+
+  /** Returns where the game declares a field. Unknown ones come last. @param {string[]} path */
+  #place(path) {
+    const declared = this.#base?.order ?? [];
+    return declared.indexOf(path.join('.')) + 1 || declared.length + 1;
+  }
+
+  /** Makes a table of a list of structs. @param {any[]} list @param {string[][]} columns @param {string[]} path */
+  #table(list, columns, path) {
+    const sorted = columns.toSorted((a, b) => this.#place([...path, ...a]) - this.#place([...path, ...b]));
+    const rows = list.slice(0, MOST).map((row, i) => sorted.map((column) => {
+      const holder = column.slice(0, -1).reduce((group, step) => group?.[step], row), key = column[column.length - 1];
+      if (!isGroup(holder) || !Object.hasOwn(holder, key) || isGroup(holder[key])) return '';
+      const input = this.#input(holder, key, [...path, String(i), ...column]);
+      input.ariaLabel = visible(input.dataset.field ?? '');
+      input.classList.toggle('num', typeof holder[key] === 'number');
+      return input;
+    }));
+    const element = table(sorted.map((column) => visible(column.join('.')) || '""'), rows);
+    element.querySelectorAll('th').forEach((head, i) => head.classList.toggle('num', rows.some((row) => row[i] && row[i].matches('.num'))));
+    return [element, ...omitted(list.length)];
   }
 
   /** Makes a struct, map or list, whose entries are drawn when it is opened. @param {Record<string, unknown>} group @param {string[]} path */
   #group(group, path) {
     const id = JSON.stringify(path), size = Object.keys(group).length, body = h('div', { class: 'entries' });
-    const isSmall = path.length === 1 && size > 0 && size <= OPEN_UP_TO && !Object.values(group).every(isGroup);
+    const list = Array.isArray(group) ? group : [], columns = columnsOf(list.slice(0, MOST));
+    const isSmall = path.length === 1 && (columns ? size <= OPEN_ROWS : size <= OPEN_UP_TO && !Object.values(group).every(isGroup));
     const summary = h('summary', {}, h('bdi', {}, visible(path[path.length - 1])), ' ', h('span', { class: 'soft small' }, size ? count(size) : 'empty'));
     const box = h('details', { open: this.#open.get(id) ?? isSmall }, summary, body);
-    const draw = () => { if (box.open && !body.firstChild) body.append(...this.#entries(group, path)); };
+    const draw = () => { if (box.open && !body.firstChild) body.append(...(columns ? this.#table(list, columns, path) : this.#entries(group, path))); };
     summary.addEventListener('click', () => this.#open.set(id, !box.open));
     box.addEventListener('toggle', draw);
     draw();
@@ -115,7 +138,7 @@ export class Fields {
   }
 
   /** @param {Record<string, unknown>} group @param {string} key @param {string[]} path */
-  #value(group, key, path) {
+  #input(group, key, path) {
     const value = group[key], isFlag = typeof value === 'boolean';
     const isPlain = typeof value === 'string' && !/\p{C}/u.test(value); // other text is edited as JSON, with escapes
     const input = h('input', isFlag ? { type: 'checkbox', checked: value }
@@ -127,7 +150,13 @@ export class Fields {
       input.classList.toggle('edited', group[key] !== value);
       this.#changed();
     });
-    return h('label', {}, h('bdi', {}, visible(key)), input);
+    if (readableTime(value)) { // it is edited as it is stored
+      const showReadable = () => { input.value = readableTime(group[key]) || String(group[key]); };
+      input.addEventListener('focus', () => { input.value = String(group[key]); });
+      input.addEventListener('blur', showReadable);
+      showReadable();
+    }
+    return input;
   }
 
   /** Adds a key to a map, or an element to a list. */

@@ -41,6 +41,9 @@ export async function runsTheGame(page, player, { at, token, operate }) {
   await shows('#player-places', /Online in .*harbor\//);
   const user = await page.innerText('#player-id'), room = `profile/${user}`;
   assert.deepEqual((await page.locator('#player-data form > .entries > * > :first-child').allInnerTexts()).slice(0, 2).map((text) => text.split(' ')[0]), ['Card', 'Items']);
+  assert.equal(await field('Ledger.0.Cause').inputValue(), 'welcome gift');
+  assert.match(await field('Ledger.0.Time').inputValue(), /^\w+ \d+, \d{4} [\d:]{8}$/);
+  assert.deepEqual((await page.locator('details:has([data-field="Ledger.0.Time"]) th').allInnerTexts()).slice(0, 4), ['Time', 'Cause', 'With', 'Amount.shells']);
   await shoot('console-player');
   await field('Card.Rating').fill('many');
   await click('Review and save');

@@ -27,7 +27,7 @@ var changes = []change{
 	{"nil-map", `kind profile.*nil map`, []edit{
 		{"profile.go", "Log    []Line", "Log []Line\nPartners map[string]int `share:\"-\"`"},
 		{"profile.go", `if p.state.Card.User == "" {`, `if p.state.Card.User == "" {` + "\np.state.Partners = map[string]int{}"},
-		{"trade.go", "p.state.Items.remove(o.Want)", "p.state.Items.remove(o.Want)\np.state.Partners[o.From.User]++"},
+		{"trade.go", "o.Give, o.Want)", "o.Give, o.Want)\np.state.Partners[o.From.User]++"},
 	}},
 	// AppNexus, September 2013: a crash that needed some time to occur passed staging.
 	{"late-exit", `crash`, []edit{
@@ -68,19 +68,20 @@ var changes = []change{
 			Items   Items
 			Offers  map[rooms.ResponseID]Offer
 			Log     []Line
+			Ledger  []Transaction
 			Member  rooms.MemberID
 			Entered time.Time
-			Claiming string
+			Claiming, Claimed string
 		}
 		func (p *profile) Upgrade(_ uint32, decode func(any) error) error {
 			old := profileV0{Offers: p.state.Offers}
 			err := decode(&old)
-			p.state = Profile{old.Card, old.Items, old.Offers, old.Log, old.Member, max(0, old.Entered.UnixMicro()) * 1000, old.Claiming}
+			p.state = Profile{old.Card, old.Items, old.Offers, old.Log, old.Ledger, old.Member, max(0, old.Entered.UnixMicro()) * 1000, old.Claiming, old.Claimed}
 			return err
 		}
 		func (p *profile) Downgrade(uint32) (any, error) {
 			s := p.state
-			return profileV0{s.Card, s.Items, s.Offers, s.Log, s.Member, time.Unix(0, s.Entered).UTC(), s.Claiming}, nil
+			return profileV0{s.Card, s.Items, s.Offers, s.Log, s.Ledger, s.Member, time.Unix(0, s.Entered).UTC(), s.Claiming, s.Claimed}, nil
 		}`},
 	}},
 	{"removal", "", []edit{

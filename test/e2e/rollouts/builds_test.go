@@ -19,7 +19,7 @@ var first = []world.Edit{
 var second = slices.Concat(first, []world.Edit{
 	world.Replace("trade.go", "maxWant = 4, 1", "maxWant = 2, 2"),
 	world.Replace("profile.go", "Give struct{ Items Items }", "Give struct{ Items, Bonus Items }"),
-	world.Replace("profile.go", "p.state.Items.add(g.Items)", "p.state.Items.add(g.Items)\np.state.Items.add(g.Bonus)"),
+	world.Replace("profile.go", "g.Items, Items{})", "g.Items, Items{})\np.transact(r, causeFound, place, g.Bonus, Items{})"),
 	world.Replace("zone.go", "Give{z.find}", "Give{z.find, z.find}"),
 	world.Replace("zone.go", "w.Score++", "w.Score++\nz.state.Found.add(z.find)"),
 	world.Replace("zone.go", "z.state.Found.remove(g.Items)", "z.state.Found.remove(g.Items)\nz.state.Found.remove(g.Bonus)"),

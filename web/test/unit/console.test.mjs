@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { columnsOf, readableTime } from '../../console/lists.js';
 import { plot, pointsOf, steps } from '../../console/plot.js';
 import { entryOf } from '../../console/runbook.js';
 import { bytes, inThisZone, quoted, time } from '../../console/text.js';
@@ -19,6 +20,17 @@ test('the console finds an entry of the runbook, and that alone', () => {
 test('the console writes amounts as people say them', () => {
   assert.deepEqual([0, 999, 5230, 123_456_789].map(bytes), ['0 B', '999 B', '5.1 KiB', '118 MiB']);
   assert.deepEqual([null, 0.25, 3, 90, 3000, 90_000, 400_000].map(time), ['–', '0.3 s', '3 s', '90 s', '50 min', '25 h', '5 d']);
+});
+
+test('a list of structs is a table, unless that would be too wide', () => {
+  assert.deepEqual(columnsOf([{ a: 1, b: { c: 2 } }, { a: 1, b: null, d: [] }]), [['a'], ['b', 'c'], ['b'], ['d']]);
+  for (const rows of [[], [{}], [1], [{ a: 1 }, null], [[1]], [{ a: Array(11).fill(0) }]]) assert.equal(columnsOf(rows), null);
+});
+
+test('a stored time is readable, and other text is left alone', () => {
+  const utc = new Date(2030, 0, 2, 3, 4, 5).toISOString();
+  for (const text of [utc, utc.replace('.000Z', '.123456789+00:00[Europe/London]')]) assert.equal(readableTime(text), 'Jan 2, 2030 03:04:05');
+  for (const value of ['0001-01-01T00:00:00Z', '2030-13-02T03:04:05Z', `${utc} or so`, '2030', 2030, null]) assert.equal(readableTime(value), '');
 });
 
 test('a name can neither hide nor turn around what stands beside it', () => {

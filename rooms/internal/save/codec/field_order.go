@@ -11,10 +11,14 @@ import (
 const maxOrderDepth = 3
 
 // FieldOrder returns the paths of the fields in a struct and its nested structs, with their stored names. They are in the
-// order of their declarations, except that those which players never see come last.
+// order of their declarations, except that those which players never see come last. The fields of a list's rows follow the
+// list's name, without an index.
 func FieldOrder(v any) []string { return fieldOrder(reflect.TypeOf(v), "", maxOrderDepth) }
 
 func fieldOrder(t reflect.Type, prefix string, depth int) []string {
+	if t != nil && (t.Kind() == reflect.Slice || t.Kind() == reflect.Array) {
+		t = t.Elem()
+	}
 	if t != nil && t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}

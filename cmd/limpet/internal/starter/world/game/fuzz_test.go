@@ -42,7 +42,9 @@ func fuzz(t *testing.T, g roomtest.Game) {
 	var seen history
 	g.Kinds = Kinds()
 	g.Setup = func(*roomtest.World) { seen = history{fields: map[*roomtest.Room]snapshot{}} }
-	g.Always = func(w *roomtest.World) error { return errors.Join(keepsLimits(w), seen.watchFields(w)) }
+	g.Always = func(w *roomtest.World) error {
+		return errors.Join(keepsLimits(w), ledgersAddUp(w), seen.watchFields(w))
+	}
 	g.Eventually = func(w *roomtest.World) error { return errors.Join(knowsPlaces(w), ownsNames(w)) }
 	g.AtRest = func(w *roomtest.World) error {
 		return errors.Join(nobodyPlays(w), seen.keepsItems(w), seen.ratesDuels(w))
@@ -80,6 +82,27 @@ func keepsLimits(w *roomtest.World) error {
 			return fmt.Errorf("%s is called %q", rt.ID(), s.Card.Name)
 		case slices.ContainsFunc(s.Log, func(l Line) bool { return l.From != nil && (l.Text == "" || len([]rune(l.Text)) > maxWhisper) }):
 			return fmt.Errorf("%s has heard a whisper that is empty or too long", rt.ID())
+		}
+	}
+	return nil
+}
+
+// ledgersAddUp checks that each transaction leads from one balance to the next, and the last to the inventory. So it fails
+// if the game changes an inventory without transact.
+func ledgersAddUp(w *roomtest.World) error {
+	for _, rt := range w.Rooms("profile") {
+		s := roomtest.State[Profile](rt)
+		var balance Items
+		for i, t := range s.Ledger {
+			addsUp := int64(balance.Shells)+t.Amount.Shells == int64(t.Balance.Shells) && int64(balance.Pearls)+t.Amount.Pearls == int64(t.Balance.Pearls)
+			followsDropped := i == 0 && len(s.Ledger) == maxTransactions
+			if !addsUp && !followsDropped || t.Cause == causeOutside {
+				return fmt.Errorf("%s had %v before %+v", rt.ID(), balance, t)
+			}
+			balance = t.Balance
+		}
+		if balance != s.Items || len(s.Ledger) > maxTransactions {
+			return fmt.Errorf("%s has %v, but its %d transactions lead to %v", rt.ID(), s.Items, len(s.Ledger), balance)
 		}
 	}
 	return nil
@@ -166,7 +189,7 @@ func (h *history) watchFields(w *roomtest.World) error {
 		f := roomtest.State[Field](rt)
 		before, now := h.fields[rt], snapshot{w.Now(), f, slices.Clone(f.Finds), map[*Walker]Point{}}
 		h.fields[rt] = now
-		reach := speed*math.Ceil(float64(now.at.Sub(before.at))/float64(50*time.Millisecond)) + 0.01
+		reach := speed*max(1, math.Ceil(float64(now.at.Sub(before.at))/float64(50*time.Millisecond))) + 0.01 // a tick may follow a check at once
 		users := map[string]bool{}
 		for _, p := range f.Walkers {
 			now.walkers[p], users[p.Card.User] = Point{p.X, p.Y}, true

@@ -3,6 +3,7 @@ package game
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -98,6 +99,35 @@ func TestOfferToAnOfflinePlayerExpires(t *testing.T) {
 	}
 }
 
+func TestLedgerTellsWhereItemsWent(t *testing.T) {
+	w := roomtest.NewWorld(t, Kinds()...)
+	ann, bob := logIn(w, "ann"), player{profile: w.Join("profile", "bob", nil)}
+	ann.gather()
+	ann.gather()
+	ann.place.Leave()
+	found := ann.sees().Items.Shells - firstShells
+	roomtest.State[Profile](bob.profile.Room()).Items.Pearls = 3 // as limpet data set does
+	bob.profile.Room().Restart()
+	ann.ask(t, Propose{To: "bob", Give: Items{Shells: 2}, Want: Items{Pearls: 1}})
+	for id := range bob.sees().Offers {
+		bob.ask(t, Decide{Offer: id, Accept: true})
+	}
+	w.Crash()
+	for user, want := range map[string][]string{
+		"ann": {"welcome gift {5 0}", fmt.Sprintf("found {%d 0}", found), "made an offer {-2 0}", "offer was accepted {0 1}"},
+		"bob": {"welcome gift {5 0}", "set outside the game {0 3}", "accepted an offer {2 -1}"},
+	} {
+		var got []string
+		ledger := roomtest.State[Profile](w.Room(profileOf(user))).Ledger
+		for _, entry := range ledger {
+			got = append(got, fmt.Sprintf("%s %v", entry.Cause, entry.Amount))
+		}
+		if other := ledger[len(ledger)-1].With; !slices.Equal(got, want) || other == profileOf(user) || w.Room(other) == nil {
+			t.Errorf("%s has the ledger %+v, want %q", user, ledger, want)
+		}
+	}
+}
+
 func TestTradesSurviveCrashes(t *testing.T) {
 	w, rng := roomtest.NewWorld(t, Kinds()...), rand.New(rand.NewPCG(1, 2))
 	w.SetLatency(50 * time.Millisecond)
@@ -122,6 +152,9 @@ func TestTradesSurviveCrashes(t *testing.T) {
 	var sum Items
 	for _, p := range players {
 		sum.add(p.sees().Items)
+	}
+	if err := ledgersAddUp(w); err != nil {
+		t.Error(err)
 	}
 	if sum != (Items{Shells: 15}) || accepted < 20 {
 		t.Errorf("after %d trades there are %v, want 15 shells", accepted, sum)

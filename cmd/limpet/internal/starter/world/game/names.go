@@ -99,8 +99,8 @@ func (p *profile) setName(r rooms.Room, _ rooms.Member, in SetName) (any, error)
 	return nil, p.claim(r, Claim{name, rooms.Defer(r)})
 }
 
-// Start runs after an operator's edit, too. A name that was set that way is claimed like any other, so that all learn of it.
-func (p *profile) Start(r rooms.Room, _ rooms.Start) {
+// claimEditedName claims a name that an operator has set like any other, so that all learn of it.
+func (p *profile) claimEditedName(r rooms.Room) {
 	s := &p.state
 	if s.Claimed == "" || s.Claimed == s.Card.Name || s.Claiming != "" {
 		return

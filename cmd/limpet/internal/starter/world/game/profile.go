@@ -48,9 +48,11 @@ func profileOf(user string) string { return rooms.UserRoom("profile", user) }
 // Profile is what the game keeps about a user. It is saved, and synced to that user.
 type Profile struct {
 	Card   Card
-	Items  Items
+	Items  Items                      // change it only with transact
 	Offers map[rooms.ResponseID]Offer // from other players
 	Log    []Line
+
+	Ledger []Transaction `share:"-"` // the last changes of Items; see ledger.go
 
 	Member  rooms.MemberID `share:"-"` // in Card.Place
 	Entered time.Time      `share:"-"`
@@ -93,13 +95,20 @@ type profile struct {
 func (p *profile) State() any         { return &p.state }
 func (p *profile) Shared() rooms.View { return &p.state }
 
+// Start runs after an operator's edit, too, and catches up with it.
+func (p *profile) Start(r rooms.Room, _ rooms.Start) {
+	p.record(r, causeOutside, "")
+	p.claimEditedName(r)
+}
+
 // join allows one login per user: the newest wins.
 func (p *profile) join(r rooms.Room, m rooms.Member, _ struct{}) error {
 	if p.state.Card.User == "" {
-		p.state.Card, p.state.Items = newCard(m.User()), Items{Shells: firstShells}
+		p.state.Card = newCard(m.User())
 		if err := p.claim(r, Claim{Name: p.state.Card.Name}); err != nil {
 			return err
 		}
+		p.transact(r, causeWelcome, "", Items{Shells: firstShells}, Items{})
 		readmit(r, m.User())
 	}
 	for _, other := range slices.Collect(r.Members) {
@@ -167,8 +176,8 @@ func (p *profile) exited(_ rooms.Room, place string, e Exited) (any, error) {
 	return nil, nil
 }
 
-func (p *profile) give(_ rooms.Room, _ string, g Give) (any, error) {
-	p.state.Items.add(g.Items)
+func (p *profile) give(r rooms.Room, place string, g Give) (any, error) {
+	p.transact(r, causeFound, place, g.Items, Items{})
 	return nil, nil
 }
 

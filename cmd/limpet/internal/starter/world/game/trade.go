@@ -73,7 +73,7 @@ func (p *profile) propose(r rooms.Room, m rooms.Member, t Propose) (any, error) 
 	if err := rooms.Send(r, profileOf(t.To), Offer{p.state.Card, t.Give, t.Want, r.Now().Add(offerFor)}); err != nil {
 		return nil, err
 	}
-	p.state.Items.remove(t.Give)
+	p.transact(r, causeOffered, profileOf(t.To), Items{}, t.Give)
 	p.log(nil, fmt.Sprintf("You offered %v for %v.", t.Give, t.Want))
 	return nil, nil
 }
@@ -104,8 +104,7 @@ func (p *profile) decide(r rooms.Room, _ rooms.Member, d Decide) (any, error) {
 	if err := p.closeOffer(r, d.Offer, nil); err != nil {
 		return nil, err
 	}
-	p.state.Items.remove(o.Want)
-	p.state.Items.add(o.Give)
+	p.transact(r, causeBought, profileOf(o.From.User), o.Give, o.Want)
 	p.log(nil, fmt.Sprintf("You got %v from %s.", o.Give, o.From.Name))
 	return nil, nil
 }
@@ -125,13 +124,13 @@ func (p *profile) closeOffer(r rooms.Room, id rooms.ResponseID, refusal error) e
 }
 
 // settled runs in the first profile again. An error always means that the other one has not taken the items.
-func (p *profile) settled(_ rooms.Room, _ string, sent Offer, _ any, err error) {
+func (p *profile) settled(r rooms.Room, other string, sent Offer, _ any, err error) {
 	if err != nil {
-		p.state.Items.add(sent.Give)
+		p.transact(r, causeReturned, other, sent.Give, Items{})
 		p.log(nil, "Your offer came back: "+explain(err)+".")
 		return
 	}
-	p.state.Items.add(sent.Want)
+	p.transact(r, causeSold, other, sent.Want, Items{})
 	p.log(nil, fmt.Sprintf("Your offer was accepted: you got %v.", sent.Want))
 }
 
