@@ -228,7 +228,7 @@ func (l strictLog) adviceOnMessage(to string) string {
 	if _, known := l.rt.w.kinds[kindOf(to)]; !known {
 		return fmt.Sprintf("Game.Kinds has no kind %s. If that belongs to a library, such as a leaderboard, add all of its Kinds.", kindOf(to))
 	}
-	return "Add a route of rooms.OnReply, which may do nothing."
+	return "Take its goods back in a route of rooms.OnFailure. If it carries none, send it with rooms.Notify."
 }
 
 // Handle implements slog.Handler.

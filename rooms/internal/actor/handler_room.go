@@ -78,6 +78,24 @@ func (h *handlerRoom) SendMessage(to string, data []byte) error {
 	return fmt.Errorf("send to %.200s: %w", to, err)
 }
 
+// SendNotice implements rooms.Notify.
+func (h *handlerRoom) SendNotice(to string, data []byte) error {
+	err := h.SendMessage(to, data)
+	if err == nil {
+		h.r.mail.MarkNotice()
+	}
+	return err
+}
+
+// Forward implements rooms.Forward.
+func (h *handlerRoom) Forward(to string, data []byte) {
+	if !h.r.calls.DeferLookup() {
+		h.r.ownMail().Forward(to, data, h.SendNotice)
+	} else if h.r.calls.Hears(data) {
+		h.r.calls.Reply(to, data, nil, errors.New("a lookup cannot be forwarded"))
+	}
+}
+
 // Defer implements rooms.Defer.
 func (h *handlerRoom) Defer() rooms.ResponseID {
 	if h.r.calls.DeferLookup() {

@@ -182,6 +182,7 @@ func (r *Room) applyRequest(m *member.Member, n wire.Input, payload []byte) {
 	}
 	asker := m.Port() // the handler may remove the member
 	data, err := r.calls.Request(m, n, payload)
+	r.mail.EndRoute()
 	if r.env.Failure != nil {
 		return
 	}

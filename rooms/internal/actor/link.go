@@ -26,6 +26,7 @@ func (l link) Fire()                                   { l.r.runTimers() }
 
 func (l link) SendMessage(to string, data []byte) error { return l.r.api.SendMessage(to, data) }
 func (l link) Number() uint64                           { return l.r.ownMail().Box().Number() }
+func (l link) Relay(d *checkpoint.Delivery) bool        { return l.r.mail.Relay(d) }
 
 // For package command.
 

@@ -74,6 +74,9 @@ func (b *Box) Number() uint64 {
 	return b.state.last
 }
 
+// LastNumber returns the last result of Number. Right after Send, that is the number of its message.
+func (b *Box) LastNumber() uint64 { return b.state.last }
+
 func firstNumber(epoch wire.Epoch) uint64 { return uint64(epoch) << 10 }
 
 // SkipToEpoch makes Number continue as it would in a later epoch. It returns false if the box is past that point.

@@ -24,13 +24,15 @@ import (
 // Versions of the checkpoint format. A room with pending tasks or transfers is
 // saved as TasksFormat, so that builds without those features reject the
 // checkpoint instead of dropping them. Likewise, ExtendedFormat is for the
-// features that builds with TasksFormat lack, such as messages.
+// features that builds with TasksFormat lack, such as messages, and AwayFormat
+// for those that 0.14.0 lacks, such as forwarded requests.
 const (
 	BaseFormat     = 1
 	TasksFormat    = 2
 	ExtendedFormat = 3
+	AwayFormat     = 4
 
-	LatestFormat = ExtendedFormat // the highest that this build reads
+	LatestFormat = AwayFormat // the highest that this build reads
 )
 
 // Body is the body of a checkpoint, encoded as CBOR. The embedded transfer.Saved has further keys. Those from 150 on are unused.
@@ -59,6 +61,8 @@ type Body struct {
 	Messages *mail.Saved       `cbor:"49,keyasint,omitempty"`
 	Deferred []Deferral        `cbor:"50,keyasint,omitempty"`
 	Replies  ReplyShapes       `cbor:"90,keyasint,omitempty"`
+	Forwards []Forward         `cbor:"160,keyasint,omitempty"`
+	Notices  []uint64          `cbor:"161,keyasint,omitempty"` // the numbers of the messages of rooms.Notify and rooms.Forward
 
 	Alarms       []int `cbor:"60,keyasint,omitempty"` // indexes of Timers
 	RemovedAlarm int64 `cbor:"61,keyasint,omitempty"` // due time of an alarm that the previous checkpoint may have

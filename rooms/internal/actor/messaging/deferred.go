@@ -65,16 +65,21 @@ func (m *Part) Respond(id rooms.ResponseID, data []byte, failure error) error {
 	if !waits {
 		return fmt.Errorf("respond: nothing is waiting for the response %.40q", id)
 	}
+	m.respond(k, "", data, failure)
+	return nil
+}
+
+// respond sends a deferred response that has been taken. typ is the name of its request's type, if that is known.
+func (m *Part) respond(k checkpoint.Deferral, typ string, data []byte, failure error) {
 	m.env.Commit.Changed()
 	if who := m.members.Get(k.Member); who != nil {
 		m.calls.Serving(who)
-		code, data := m.calls.ResponseOf(who, data, m.calls.Returned(call.OnRequest, "", failure))
+		code, data := m.calls.ResponseOf(who, data, m.calls.Returned(call.OnRequest, typ, failure))
 		m.cfg.Responses.Respond(who, wire.Input(k.N), code, data)
-		return nil
+		return
 	}
 	code, data := call.OutcomeOf(data, m.calls.Returned(call.OnMessage, "", failure))
 	m.box.Respond(mail.Address{Room: k.From, Incarnation: k.Incarnation}, k.N, code, data)
-	return nil
 }
 
 // EndRequest ends a request whose handler has returned err, and reports whether that result is its response. m may be nil.

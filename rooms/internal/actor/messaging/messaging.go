@@ -64,6 +64,7 @@ type Part struct {
 	box      *mail.Box
 	event    mail.Event // being handled; zero between events
 	deferred deferrals
+	forwards forwards
 	counts   Counts
 	history  mail.History
 
@@ -269,6 +270,7 @@ func (m *Part) receive(e *mail.Event) {
 	case e.Service == mail.Game && m.calls.Handles(route.Message):
 		data, err = m.calls.Receive(e)
 		typ = m.calls.LastType()
+		m.EndRoute()
 	default:
 		err = fmt.Errorf("rooms of kind %s do not accept this message", m.env.Room.Kind())
 	}
@@ -313,14 +315,14 @@ func (m *Part) reply(e *mail.Event, sent mail.Message) {
 		m.count(&m.counts.Failed)
 	}
 	mayBeKept := e.Skipped || len(m.lostRoutes) > 0 // as a failed call, for another build
-	isForHandler := sent.Service == mail.Game && (m.calls.Handles(route.Reply) || mayBeKept)
+	d := m.deliveryOf(e, &sent)
+	isForHandler := sent.Service == mail.Game && (m.calls.Handles(route.Reply) || mayBeKept || d.Message != 0)
 	switch {
 	case sent.Service == mail.Transfer:
 		if err := m.members.Transit.Out.Resolve(e, sent.Data); err != nil {
 			m.env.Log.Error("outcome of an unknown transfer", "room", e.Peer.Room, "err", err)
 		}
 	case isForHandler && m.env.Runs():
-		d := checkpoint.DeliveryOfReply(e, &sent)
 		if mayBeKept {
 			d.Shape = m.shapeOf(sent.Data)
 		}
@@ -334,8 +336,11 @@ func (m *Part) reply(e *mail.Event, sent mail.Message) {
 		}
 	case err != nil && m.calls.Hears(sent.Data): // the room has closed; see miss
 		m.env.Log.Warn(reason.LogMessageFailed, "to", e.Peer.Room, "err", err)
-	case err != nil:
-		m.cfg.Retry.KeepMessage(&checkpoint.Delivery{Name: string(e.Peer.Room), Sent: sent.Data}, err)
+		m.Relay(&d)
+	default:
+		if relayed := m.Relay(&d); !relayed && !d.Harmless() {
+			m.cfg.Retry.KeepMessage(&d, err)
+		}
 	}
 }
 

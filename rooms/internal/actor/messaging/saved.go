@@ -55,24 +55,30 @@ func (m *Part) Awaited() bool { return m != nil && m.box.Awaited() }
 // Needs implements part.Part.
 func (m *Part) Needs() part.Needs {
 	busy := (part.Running | part.Undecided | part.Open | part.Unsettled).When(m.Busy())
-	return part.Needs{Flags: busy | part.Due.When(m.box.Owes() || m.members.Transit.Out.Groups() > 0)}
+	owesOutcome := m.env.Closed() && m.deferred.len() > 0
+	return part.Needs{Flags: busy | part.Due.When(m.box.Owes() || owesOutcome || m.members.Transit.Out.Groups() > 0)}
 }
 
 // StoredNeeds is Needs for a room that is not loaded.
 func StoredNeeds(b *checkpoint.Body, entries [][]byte) part.Needs {
-	return part.Needs{Flags: part.Due.When(b.Messages.Busy() || journal.Has(entries, journal.Message))}
+	owesOutcome := b.Closed && len(b.Forwards) > 0
+	return part.Needs{Flags: part.Due.When(b.Messages.Busy() || owesOutcome || journal.Has(entries, journal.Message))}
 }
 
 // Next implements part.Part.
 func (m *Part) Next() time.Time { return m.box.Next() }
 
-// Flush fails the deferred messages of a closed room. It runs after the
+// Flush fails the deferred messages of a closed room, unless it has forwarded them. It runs after the
 // event that closed the room, which may still respond to them.
 func (m *Part) Flush() {
 	if !m.env.Closed() || m.deferred.len() == 0 {
 		return
 	}
+	forwarded := m.awaitedResponses()
 	for _, k := range m.deferred.sorted() {
+		if forwarded[k.ID] {
+			continue
+		}
 		m.deferred.take(k.ID)
 		m.box.Respond(mail.Address{Room: k.From, Incarnation: k.Incarnation}, k.N, mail.NoRoom, nil)
 	}
@@ -116,6 +122,7 @@ func (m *Part) Save(s *checkpoint.Body) {
 	s.Messages, s.Deferred = m.box.SaveIn(&s.Spare.Messages), m.deferred.sorted()
 	s.Messages.Build = m.env.Host.Build
 	s.Replies = m.replyShapes(s.Messages)
+	m.saveForwards(s)
 	if !s.Messages.Empty() || len(s.Deferred) > 0 {
 		s.Require(checkpoint.ExtendedFormat)
 	}
@@ -132,5 +139,6 @@ func (m *Part) Restore(b *checkpoint.Body) error {
 	if len(b.Replies) > 0 {
 		m.noteLostRoutes(b)
 	}
+	m.restoreForwards(b)
 	return m.restoreDeferred(b.Deferred)
 }

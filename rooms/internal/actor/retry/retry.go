@@ -35,6 +35,8 @@ type Mail interface {
 	SendMessage(to string, data []byte) error
 	// Number returns a number that the room has not used.
 	Number() uint64
+	// Relay passes the outcome of a forwarded message on, and reports whether anybody was waiting for it.
+	Relay(*checkpoint.Delivery) bool
 }
 
 // Part is the part for failed calls.
@@ -91,12 +93,16 @@ func (f *Part) Call(p poison.ID, d *checkpoint.Delivery) {
 		if err != nil {
 			data = nil
 		}
-		switch isObsolete := d.Shape != 0; { // unless a route takes it
-		case f.calls.Hears(d.Sent):
+		heard := f.calls.Hears(d.Sent)
+		if heard {
 			f.calls.Reply(d.Name, d.Sent, data, err)
-		case err != nil && isObsolete:
+		}
+		relayed := f.mail.Relay(d)
+		switch isObsolete := d.Shape != 0; { // unless a route takes it
+		case heard, relayed, d.Harmless():
+		case isObsolete:
 			f.env.Log.Warn(reason.LogMessageFailed, "to", d.Name, "err", err)
-		case err != nil:
+		default:
 			f.KeepMessage(d, err)
 		}
 	case poison.Send:
@@ -246,6 +252,7 @@ func (f *Part) Apply(e *journal.Entry) {
 	for _, c := range f.failed.Remove(func(c *failed.Call) bool { return c.ID == id || id == 0 }) {
 		if d, err := checkpoint.DeliveryOf(c); err != nil || e.Flag {
 			f.env.Log.Warn("failed call discarded", slog.String("call", c.Method), slog.String("name", c.Name), slog.Any("error", err))
+			f.mail.Relay(&d)
 		} else if f.env.Runs() {
 			f.Call(retryOf(c), &d)
 		}

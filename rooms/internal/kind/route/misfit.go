@@ -13,16 +13,18 @@ import (
 
 // CheckOverlap returns an Error if data has values, but none of the fields of r's type. A type without fields ignores its data,
 // and any type may ignore what a matchmaking queue adds unasked.
-func (r Route) CheckOverlap(data []byte) error {
+func (r Route) CheckOverlap(data []byte) error { return checkOverlap(r.in, data) }
+
+func checkOverlap(t reflect.Type, data []byte) error {
 	var sent map[string]any
-	if r.in.Kind() != reflect.Struct || r.in.Size() == 0 || gotype.Custom(r.in) || json.Unmarshal(data, &sent) != nil || !hasData(sent) {
+	if t.Kind() != reflect.Struct || t.Size() == 0 || gotype.Custom(t) || json.Unmarshal(data, &sent) != nil || !hasData(sent) {
 		return nil
 	}
-	names, wanted := slices.Sorted(maps.Keys(sent)), jsonFields(r.in)
-	if isBareSeat(names) || gotype.ObjectOf(r.in).Rest != nil || slices.ContainsFunc(names, func(name string) bool { return wanted[strings.ToLower(name)] != nil }) {
+	names, wanted := slices.Sorted(maps.Keys(sent)), jsonFields(t)
+	if isBareSeat(names) || gotype.ObjectOf(t).Rest != nil || slices.ContainsFunc(names, func(name string) bool { return wanted[strings.ToLower(name)] != nil }) {
 		return nil
 	}
-	return Error(fmt.Sprintf("%v has none of the fields %.*s", r.in, maxQuoted, strings.Join(names, ", ")))
+	return Error(fmt.Sprintf("%v has none of the fields %.*s", t, maxQuoted, strings.Join(names, ", ")))
 }
 
 // isBareSeat reports whether the sorted names are the fields of a matchmaking.Seat without data of the game's own.
