@@ -17,6 +17,7 @@
 //   - [Send], [OnMessage] and [OnReply] move data and goods between rooms, exactly once.
 //   - [Kind.PerUser] gives each player a room, such as a profile, and [OnAdmit] reads it
 //     before a join. [Kind.Names] makes rooms global.
+//   - A [Table] holds prices and rewards that a designer changes without a deploy.
 //   - [SetAlarm] starts a room at a given time, and [RunTask] calls other services.
 //   - [OnConfigure] and [OnCommand] handle settings, and commands from HTTP routes.
 //

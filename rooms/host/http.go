@@ -17,6 +17,7 @@ import (
 	"github.com/limpet-games/limpet/internal/program/site/routes"
 	"github.com/limpet-games/limpet/rooms/internal/actor/admit"
 	"github.com/limpet-games/limpet/rooms/internal/engine"
+	"github.com/limpet-games/limpet/rooms/internal/kind/gametable"
 )
 
 // handled holds the arguments of Handle.
@@ -156,6 +157,10 @@ func serveRoutes(all []routes.Route, failures *routes.Failures, p *daemon.Wiring
 	signIn := &signin.Host{Cluster: accounts, Keys: cluster.Keys.Tokens, Log: quiet.Log(p.Log, 5, time.Second),
 		Now: func() time.Time { return cluster.Mesh.Clock().At(time.Now()) }}
 	p.Parts.Add("HTTP routes", func(ctx context.Context) error {
+		if h.GameTables.Await(ctx) != nil { // the host is stopping
+			return nil
+		}
+		ctx = gametable.NewContext(ctx, h.GameTables)
 		return server.Run(signin.WithHost(context.WithValue(ctx, servicesKey{}, s), signIn))
 	})
 	return server, nil

@@ -17,6 +17,8 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
 	"github.com/limpet-games/limpet/rooms/internal/actor/journal"
+	"github.com/limpet-games/limpet/rooms/internal/engine/tablecache"
+	"github.com/limpet-games/limpet/rooms/internal/kind/gametable"
 	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
 	"github.com/limpet-games/limpet/rooms/internal/manage/deploycheck"
 	"github.com/limpet-games/limpet/snapshot"
@@ -100,6 +102,7 @@ type replayer struct {
 	states, ticks bool
 	change        string // the ID of the change whose copy is replayed, or "" for the current state
 	to            wire.Seq
+	tables        gametable.Values
 	began         bool // an entry or tick was seen
 }
 
@@ -124,6 +127,9 @@ func (p *replayer) run(store snapshot.Store, kinds map[string]rooms.Kind, room w
 	if loaded.Closed {
 		return fmt.Errorf("room %s is closed: the store no longer has its state", room)
 	}
+	if p.tables, err = tablecache.Read(ctx, store, kinds); err != nil {
+		return err
+	}
 	a, err := p.replay(kinds, loaded.Claim.Room, loaded)
 	if errors.Is(err, errStopReplay) {
 		return nil
@@ -138,6 +144,9 @@ func (p *replayer) run(store snapshot.Store, kinds map[string]rooms.Kind, room w
 		return err
 	}
 	if why := a.Recovery().Diverged(); why != "" {
+		if len(p.tables) > 0 {
+			why += "; a replay reads the current tables, which may have been edited since"
+		}
 		return fmt.Errorf("replay diverged %s", why)
 	}
 	return nil
@@ -168,7 +177,7 @@ func (p *replayer) before(r *actor.Room) error {
 // replay replays a room, and prints its events up to the requested message.
 func (p *replayer) replay(kinds map[string]rooms.Kind, room wire.RoomID, l snapshot.LoadResult) (*actor.Room, error) {
 	var failed error
-	a, err := copies.LoadStored(kinds, room, l, nil, func(e journal.Entry, r *actor.Room) {
+	a, err := copies.LoadStored(kinds, p.tables, room, l, nil, func(e journal.Entry, r *actor.Room) {
 		if !p.began {
 			p.began, failed = true, p.before(r)
 		}

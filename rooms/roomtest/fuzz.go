@@ -11,6 +11,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
+	"github.com/limpet-games/limpet/rooms/internal/actor/game"
 	"github.com/limpet-games/limpet/rooms/internal/kind/lint"
 	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 )
@@ -261,7 +262,7 @@ func (g *Game) prepare() error {
 			}
 		}
 		for _, name := range k.Names {
-			if !given {
+			if !given && !game.IsTable(&k) {
 				g.Join = append(g.Join, k.Name+"/"+name)
 			}
 		}

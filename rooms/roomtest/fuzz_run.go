@@ -146,8 +146,18 @@ func (r *run) end() {
 		r.fail("panic: %v\n%s", v, debug.Stack())
 	}
 	for _, f := range r.cleanups {
-		f()
+		r.cleanUp(f)
 	}
+}
+
+// cleanUp calls a function of Cleanup, which may fail the run.
+func (r *run) cleanUp(f func()) {
+	defer func() {
+		if v := recover(); v != nil && v != any(r) {
+			panic(v)
+		}
+	}()
+	f()
 }
 
 // stepTime passes before each step: in a cluster, too, a game can order its players' actions by their times.

@@ -95,6 +95,7 @@ func (w *World) addExported(kind rooms.Kind, e export) *Room {
 		w.t.Fatalf("%s: this build has no place for %s of %s, so its deploy would be refused: "+
 			"keep that data, convert it in Upgrade, or list it in Kind.Obsolete", e.file, lost, e.id)
 	}
+	w.loadTable(kind, body)
 	rt.saved, rt.savedAt = body, cmp.Or(e.Runtime.Time, w.now)
 	return rt
 }

@@ -43,7 +43,7 @@ func (o *outside) Admit(app *admit.Application) {
 		if rt.actor != caller || rt.unloaded {
 			return
 		}
-		data, err := app.Run(context.Background(), w.lookUp)
+		data, err := app.Run(w.Context(), w.lookUp)
 		if _, panicked := errors.AsType[*panics.Error](err); panicked {
 			rt.fail(err)
 		}

@@ -91,6 +91,7 @@ type Room struct {
 	peers        map[wire.RoomID]*peerRoom // of a lone room
 	sentMessages []sentMessage             // to peers
 	stall        stall
+	readTable    bool        // in the current event
 	unrestorable bool        // checkRestorable has failed the test
 	poisoned     []poison.ID // calls that timed out
 }
@@ -193,6 +194,7 @@ func (rt *Room) startWith(settings []byte) error {
 		Incarnation: rt.incarnation, Epoch: rt.epoch, Labels: rt.labels, Calls: &rt.stall, Poisoned: rt.poisoned,
 		Saved: rt.saved, Age: rt.w.now.Sub(rt.savedAt), Settings: settings,
 		PerUser: func(kind string) bool { return rt.w.kinds[kind].PerUser },
+		Tables:  tableReader{rt.w, rt},
 		Log:     slog.New(rt.w.observer.log(rt)),
 	}
 	if !rt.w.lone() {
@@ -325,6 +327,7 @@ func (rt *Room) endEvent() {
 		rt.w.observer.event(rt)
 		rt.flush()
 		rt.watchSize()
+		rt.watchTables()
 		rt.noteIdle()
 	}
 	rt.w.deliver()

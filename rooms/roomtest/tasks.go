@@ -1,8 +1,6 @@
 package roomtest
 
 import (
-	"context"
-
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 )
 
@@ -13,7 +11,7 @@ func (rt *Room) runTasks() bool {
 	due := rt.outside.tasks
 	rt.outside.tasks = nil
 	for _, a := range due {
-		o := a.Run(context.Background())
+		o := a.Run(rt.w.Context())
 		if o.Stack != nil {
 			rt.t.Fatalf("task %s %v\n%s", a.Task.Name, o.Err, o.Stack)
 		}

@@ -33,6 +33,9 @@ type World struct {
 	byID   map[wire.RoomID]*Room
 	net    network
 
+	tables     map[string]*sharedTable // by name
+	tableReads int                     // events in which a room has read one
+
 	observer       observer
 	inHandler      *atomic.Bool // see stall.running
 	exposesCrashes bool         // rooms do not wait for their players after a crash; for tests of Fuzz
@@ -75,6 +78,7 @@ func (w *World) addKinds(kinds []rooms.Kind) {
 		}
 		w.kinds[k.Name] = checkKind(t, k, kinds...)
 		w.makers[k.Name] = creator.RuleOf(&k)
+		w.loadTable(w.kinds[k.Name], nil)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/actor/outage"
 	"github.com/limpet-games/limpet/rooms/internal/actor/poison"
 	"github.com/limpet-games/limpet/rooms/internal/kind/compat"
+	"github.com/limpet-games/limpet/rooms/internal/kind/gametable"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -64,6 +65,7 @@ type Config struct {
 	// be nil. A replay must get the same results, so gossip cannot be the source.
 	PerUser func(kind string) bool
 	Builds  compat.Checker   // nil if the game has no other build
+	Tables  gametable.Source // nil if the program has no tables
 	Aliases *game.AliasWatch // shared by the kind's rooms; if nil, the room does not search its state by itself
 
 	// HidesOutages makes the room wait for the members that a fault has cut off. The host must serve TakeRollCall.

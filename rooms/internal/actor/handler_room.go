@@ -15,6 +15,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/actor/seating"
 	"github.com/limpet-games/limpet/rooms/internal/actor/stream"
 	"github.com/limpet-games/limpet/rooms/internal/actor/timer"
+	"github.com/limpet-games/limpet/rooms/internal/kind/gametable"
 	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -40,6 +41,9 @@ func (h *handlerRoom) Durable(f func()) {
 	}
 	h.r.barriers.Add(f)
 }
+
+// Tables implements rooms.Table.Get.
+func (h *handlerRoom) Tables() gametable.Set { return h.r.calls.Tables() }
 
 // RunTask implements rooms.RunTask.
 func (h *handlerRoom) RunTask(name string, payload []byte) error {

@@ -97,7 +97,7 @@ func (r *Room) openParts(cfg *Config) (err error) {
 	e, members := &r.env, &r.members
 	members.Open(e, link{r})
 	r.api = handlerRoom{Basics: e.Basics(), API: members.API(), Set: &r.timers, Seating: &r.seating, r: r}
-	r.calls = call.New(e, members, call.Config{Room: &r.api, Watcher: cfg.Calls, Survived: cfg.Survived, Cooldowns: cfg.Cooldowns})
+	r.calls = call.New(e, members, call.Config{Room: &r.api, Watcher: cfg.Calls, Survived: cfg.Survived, Cooldowns: cfg.Cooldowns, Tables: cfg.Tables})
 	if e.Share, err = r.calls.Game.MakeShared(e.Kind); err != nil {
 		return err
 	}

@@ -195,6 +195,8 @@ func (h *Host) canClaimLocked(id wire.RoomID, mode wire.Mode) (rooms.Kind, error
 		return k, &wire.Error{Code: wire.CodeUnavailable, RetryMS: 500, Text: "host has no lease in the store"}
 	case h.Health.ShardDownFor(id): // by waiting, it would take the place of other rooms
 		return k, &wire.Error{Code: wire.CodeUnavailable, RetryMS: 500, Text: "the room's shard of the store is unreachable"}
+	case h.lacksTablesFor(k.Name):
+		return k, &wire.Error{Code: wire.CodeUnavailable, RetryMS: 100, Text: "host has not read the game's tables"}
 	case len(h.table.pending) >= h.cfg.MaxActivations:
 		return k, &wire.Error{Code: wire.CodeBusy, RetryMS: 100, Text: reason.TextRoomsStarting}
 	}

@@ -41,7 +41,7 @@ func TestRehearsalLearnsOfALiveRoomsAliases(t *testing.T) {
 			time.Sleep(5 * time.Second)
 			saved := mem.saved(room)
 			stored := snapshot.LoadResult{Claim: saved.Claim, Data: saved.Data, Journal: saved.Journal}
-			a, err := copies.LoadStored(map[string]rooms.Kind{"raid": *h.kinds["raid"]}, room, stored, nil, nil)
+			a, err := copies.LoadStored(map[string]rooms.Kind{"raid": *h.kinds["raid"]}, nil, room, stored, nil, nil)
 			if err != nil {
 				t.Fatal(err)
 			}

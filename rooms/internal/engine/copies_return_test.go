@@ -39,7 +39,7 @@ func TestHandoverKeepsACopy(t *testing.T) {
 		if err := errors.Join(err, loadErr); err != nil || bytes.Equal(kept.Data, stored.Data) {
 			t.Fatalf("the copy is only the store's checkpoint, or: %v", err)
 		}
-		a, err := copies.LoadStored(map[string]rooms.Kind{k.Name: *w.a.kinds[k.Name]}, w.p.room, kept.Loaded(), nil, nil)
+		a, err := copies.LoadStored(map[string]rooms.Kind{k.Name: *w.a.kinds[k.Name]}, nil, w.p.room, kept.Loaded(), nil, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -90,7 +90,7 @@ func (e *ear) shown(payload string) (n int) {
 func storedEasel(t *testing.T, mem *memStore, k rooms.Kind) *easel {
 	t.Helper()
 	l := must(newView(mem).Load(t.Context(), []wire.RoomID{easelRoom}))[0]
-	h := must(copies.LoadStored(map[string]rooms.Kind{k.Name: must(k.Checked())}, easelRoom, l, nil, nil)).Game().Handler
+	h := must(copies.LoadStored(map[string]rooms.Kind{k.Name: must(k.Checked())}, nil, easelRoom, l, nil, nil)).Game().Handler
 	if ticking, is := h.(tickingEasel); is {
 		return ticking.easel
 	}

@@ -41,6 +41,7 @@
 //   - recentwrites (below package save): repeats writes after a rollback. Every kind of write to the store must register with it.
 //   - receipts: the archives of idempotency keys.
 //   - stateversion and builds: state versions and other builds during a rolling upgrade.
+//   - tablecache: the values of the game's tables.
 //   - drain and balance: which rooms migrate, and when.
 //
 // The others work on the live rooms:

@@ -15,6 +15,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/engine/handoverfile"
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
 	"github.com/limpet-games/limpet/rooms/internal/engine/storehealth"
+	"github.com/limpet-games/limpet/rooms/internal/engine/tablecache"
 	"github.com/limpet-games/limpet/snapshot"
 	"github.com/limpet-games/limpet/snapshot/handover"
 	"github.com/limpet-games/limpet/wire"
@@ -69,6 +70,7 @@ type Handover struct {
 	file       *handoverfile.Keeper
 	supervisor *Supervisor
 
+	tables   *tablecache.Cache
 	starter  roomStarter
 	draining func() bool
 

@@ -216,6 +216,7 @@ const (
 func (ho *Handover) adoptAll(ctx context.Context, file *handover.Reader, rep *Adoption) {
 	fault.Point("adopt.taken")
 	rep.Build = file.Build
+	ho.putTablesFirst(file.Rooms)
 	flights := ho.table.expectAll(file, ho.kinds)
 	ho.adoption.waits.Store(false)
 	late := time.AfterFunc(adoptServeTimeout, ho.mayServe)
@@ -346,6 +347,9 @@ func (ho *Handover) adoptOne(ctx context.Context, file *handover.Reader, on take
 		return adoptedUnknown
 	}
 	err := on.err
+	if err == nil && !ho.tables.Holds(f.kind.Name) {
+		err = ho.tables.Await(ctx)
+	}
 	if err == nil && !on.room.InStore {
 		if err = ho.adoptShared(f, file, on); err == nil {
 			ho.table.endActivation(f)

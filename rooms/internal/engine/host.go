@@ -30,7 +30,9 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/engine/receipts"
 	"github.com/limpet-games/limpet/rooms/internal/engine/stateversion"
 	"github.com/limpet-games/limpet/rooms/internal/engine/storehealth"
+	"github.com/limpet-games/limpet/rooms/internal/engine/tablecache"
 	"github.com/limpet-games/limpet/rooms/internal/kind/compat"
+	"github.com/limpet-games/limpet/rooms/internal/kind/gametable"
 	"github.com/limpet-games/limpet/rooms/internal/mail/courier"
 	"github.com/limpet-games/limpet/rooms/internal/save"
 	"github.com/limpet-games/limpet/rooms/internal/save/recentwrites"
@@ -52,6 +54,7 @@ type Host struct {
 	Supervisor *Supervisor
 	Health     *storehealth.Monitor
 	Versions   *stateversion.Tracker
+	GameTables *tablecache.Cache
 	Calls      *callstats.Stats
 	LookUp     admit.LookupFunc
 
@@ -110,6 +113,7 @@ func New(cfg Config) (*Host, error) {
 	}
 	stalls := new(history.Stalls)
 	h.initStore(stalls)
+	h.GameTables = h.newGameTables()
 	h.Supervisor = newSupervisor(&h.cfg, h.clock, h.table, h.claims)
 	h.Supervisor.calls = h.Calls
 	h.Supervisor.lag = lag.New(cfg.History, h.lease, stalls)
@@ -182,7 +186,7 @@ func (h *Host) initMigration() {
 	})
 	h.Handover = &Handover{
 		cfg: cfg, log: h.log, kinds: h.kinds, metrics: h.metrics, table: h.table, lease: h.lease, health: h.Health,
-		claims: h.claims, supervisor: h.Supervisor, starter: h, draining: h.Drainer.Draining,
+		claims: h.claims, supervisor: h.Supervisor, starter: h, draining: h.Drainer.Draining, tables: h.GameTables,
 		adoption: adoption{done: make(chan struct{})},
 		file: handoverfile.New(handoverfile.Config{
 			Path: cfg.Shared, Inherited: cfg.Inherited != nil, Store: cfg.Store, StoreAddress: cfg.StoreAddress,
@@ -236,7 +240,7 @@ func (h *Host) Tables() snapshot.Tables { return h.cfg.Store }
 // ends its lease and notifies the gateways. Run returns when its goroutines have ended, except the run queue's idle
 // workers, which exit immediately afterwards. The links and the store must outlive it. Call it once.
 func (h *Host) Run(ctx context.Context) error {
-	services, stopServices := context.WithCancel(context.WithoutCancel(ctx))
+	services, stopServices := context.WithCancel(gametable.NewContext(context.WithoutCancel(ctx), h.GameTables))
 	defer stopServices()
 	defer h.table.queue.Close()
 	leased, stopLease := context.WithCancel(services)
@@ -244,7 +248,7 @@ func (h *Host) Run(ctx context.Context) error {
 	var eg errgroup.Group
 	goAll(leased, &eg, h.Health.HoldLease)
 	goAll(services, &eg, h.Health.Run, h.saves.Run, h.claims.Run, h.audit.run, h.rewrites.Run, h.Versions.Run, h.archives.Run,
-		h.reminders.writer.Run, h.Supervisor.watch, h.gateways.rollCalls.Run, h.courier.Run, h.cfg.afterGate(h.builds.Run))
+		h.reminders.writer.Run, h.Supervisor.watch, h.gateways.rollCalls.Run, h.courier.Run, h.GameTables.Run, h.cfg.afterGate(h.builds.Run))
 	roomsCtx, stopRooms := context.WithCancelCause(services)
 	h.Handover.reserve()
 	h.table.open(roomsCtx)
@@ -282,6 +286,8 @@ func (h *Host) Ready() error {
 		return errors.New("host is adopting the rooms of its previous process")
 	case !h.lease.Granted():
 		return h.Health.NoLease()
+	case h.GameTables.Check() != nil:
+		return h.GameTables.Check()
 	case len(h.table.live) >= h.cfg.MaxRooms:
 		return fmt.Errorf("host is full: %d rooms", len(h.table.live))
 	case h.pressed():

@@ -53,7 +53,7 @@ func TestLongJournalOfACrashedHostBecomesACheckpointUnasked(t *testing.T) {
 			if len(l.Journal.Entries) > 0 {
 				t.Fatalf("build %q: the journal still has %d entries", build, len(l.Journal.Entries))
 			}
-			stored := must(copies.LoadStored(map[string]rooms.Kind{k.Name: must(k.Checked())}, id, l, nil, nil))
+			stored := must(copies.LoadStored(map[string]rooms.Kind{k.Name: must(k.Checked())}, nil, id, l, nil, nil))
 			if n := stored.Game().Handler.(*thinker).state.Thoughts; n != 100 {
 				t.Errorf("build %q: the checkpoint has %d commands", build, n)
 			}

@@ -143,7 +143,8 @@ func (h *Host) prepare(k rooms.Kind, c snapshot.Claim, from startState, now time
 		Cooldowns: h.Supervisor.quarantine.CooldownsOf(c.Room), Survived: h.survivalReporter(kind, c.Room),
 		Rewind: h.Supervisor.quarantine.RewindOf(c.Room), Aliases: &h.metrics.kinds[k.Name].aliases,
 		Calls: &p.calls.Calls, PerUser: h.Versions.PerUser, Build: h.Supervisor.quarantine.Build(),
-		WasStored: from.seq > 0, Lost: &p.lost, Builds: h.builds, HidesOutages: h.cfg.Nodes != nil, Pulses: h.cfg.Nodes != nil,
+		WasStored: from.seq > 0, Lost: &p.lost, Builds: h.builds, Tables: h.GameTables,
+		HidesOutages: h.cfg.Nodes != nil, Pulses: h.cfg.Nodes != nil,
 	}, now)
 	p.moved = h.holdMoved(k, c, from, len(p.lost) > 0)
 	return p, err

@@ -96,7 +96,7 @@ func New(cfg Config) (*Host, error) {
 	})
 	h.Rooms = stored.New(stored.Config{
 		Node: ec.Node, Host: storedHost{e, inFlight}, Claims: e.Records, Store: ec.Store, Seal: cfg.Seal, Copies: h.Copies, Retention: h.retention,
-		Reader: &copies.Reader{Store: ec.Store, Kinds: served, NewTimer: ec.Alarms.New, Rest: cfg.Pacer.Rest},
+		Reader: &copies.Reader{Store: ec.Store, Kinds: served, Tables: e.GameTables, NewTimer: ec.Alarms.New, Rest: cfg.Pacer.Rest},
 		Log:    ec.Log,
 	})
 	h.gone = h.NewGoneCheck(func(p *mail.Packet) { e.Deliver(p) })

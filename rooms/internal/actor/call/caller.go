@@ -21,6 +21,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/actor/member"
 	"github.com/limpet-games/limpet/rooms/internal/actor/panics"
 	"github.com/limpet-games/limpet/rooms/internal/actor/poison"
+	"github.com/limpet-games/limpet/rooms/internal/kind/gametable"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -67,6 +68,8 @@ type Caller struct {
 	watcher  Watcher
 	survived Survivor
 	after    func() // see AfterReturn
+	tables   gametable.Source
+	pinned   gametable.Set // what the running call has read from tables, or nil
 
 	poisoned poison.ID // the current or last call
 	depth    int32     // nesting depth of calls
@@ -85,12 +88,13 @@ type Config struct {
 	Watcher   Watcher
 	Survived  Survivor
 	Cooldowns *cooldown.Table
+	Tables    gametable.Source
 }
 
 // New returns a caller whose Game has yet to be made.
 func New(e *env.Env, members *member.Roster, cfg Config) Caller {
 	return Caller{
-		env: e, members: members, room: cfg.Room, watcher: cfg.Watcher, survived: cfg.Survived, cooldowns: cfg.Cooldowns,
+		env: e, members: members, room: cfg.Room, watcher: cfg.Watcher, survived: cfg.Survived, cooldowns: cfg.Cooldowns, tables: cfg.Tables,
 		Poison: poison.NewList(e.Kind.Durability.Journaled(), members, &e.Commit),
 	}
 }
@@ -109,6 +113,19 @@ func (c *Caller) Now() time.Time {
 		c.env.Clock.Reveal()
 	}
 	return c.env.Clock.Shown()
+}
+
+// Tables returns the program's tables, which stay the same until the outermost call returns.
+func (c *Caller) Tables() gametable.Set {
+	switch {
+	case c.tables == nil:
+		return gametable.Values{}
+	case c.depth == 0:
+		return c.tables.Tables()
+	case c.pinned == nil:
+		c.pinned = c.tables.Tables()
+	}
+	return c.pinned
 }
 
 // Recovers reports whether the handler is a rooms.Recoverer.
@@ -170,6 +187,7 @@ func (c *Caller) Guard() {
 	if c.depth > 0 {
 		return
 	}
+	c.pinned = nil
 	v := recover()
 	switch {
 	case c.watcher != nil && !c.watcher.End():

@@ -37,7 +37,7 @@ func Check(k rooms.Kind) error {
 		return fmt.Errorf("kind %s: TickRate is %d, but handler %T has no method Tick(rooms.Room, time.Duration)",
 			k.Name, k.TickRate, g.Handler)
 	}
-	if err := errors.Join(g.checkSaved(k), g.checkUnshared(k), checkSpectators(&k)); err != nil {
+	if err := errors.Join(g.checkSaved(k), g.checkUnshared(k), checkSpectators(&k), g.checkTableKind(k)); err != nil {
 		return fmt.Errorf("kind %s: %w", k.Name, err)
 	}
 	return nil

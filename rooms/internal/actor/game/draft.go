@@ -33,7 +33,11 @@ func NewDraft(k *rooms.Kind, doc any) (_ *Draft, err error) {
 	if g.State == nil {
 		return nil, ErrNoState
 	}
-	if err := g.Form.Import(doc, g.State); err != nil {
+	form, state := g.Editable()
+	if err := form.Import(doc, state); err != nil {
+		return nil, err
+	}
+	if err := g.noteEdits(nil); err != nil {
 		return nil, err
 	}
 	b, marks, err := g.Form.Append(nil, g.State)
@@ -54,7 +58,8 @@ func FieldOrder(k *rooms.Kind) (_ []string, err error) {
 	if err := g.Make(k); err != nil {
 		return nil, err
 	}
-	return codec.FieldOrder(g.State), nil
+	_, state := g.Editable()
+	return codec.FieldOrder(state), nil
 }
 
 // FieldKinds returns a function that looks up a field in the type of a kind's state.
@@ -66,7 +71,8 @@ func FieldKinds(k *rooms.Kind) (func(document.Path) document.Kind, error) {
 	if g.State == nil {
 		return nil, ErrNoState
 	}
-	return g.Form.KindAt, nil
+	form, _ := g.Editable()
+	return form.KindAt, nil
 }
 
 // ReadDraft returns the state in the body of a checkpoint, in the kind's state version. lost receives the parts that
@@ -106,7 +112,8 @@ func (g *Game) Document(o codec.ExportOptions) (doc any, err error) {
 		return nil, ErrNoState
 	}
 	defer catch(&err)
-	return g.Form.Export(g.State, o)
+	form, state := g.Editable()
+	return form.Export(state, o)
 }
 
 // Game returns the draft's handler.

@@ -93,6 +93,9 @@ func (g *Game) readState(s State, obsolete []string) (err error) {
 		return nil
 	}
 	defer catch(&err)
+	if t, isTable := g.table(); isTable {
+		return g.readTable(t, s, obsolete)
+	}
 	if s.marks == nil { // a missing map may have been omitted because it was empty
 		empty(reflect.ValueOf(g.State).Elem())
 	}

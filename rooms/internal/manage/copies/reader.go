@@ -16,6 +16,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/actor/game"
 	"github.com/limpet-games/limpet/rooms/internal/actor/journal"
 	"github.com/limpet-games/limpet/rooms/internal/engine/quarantine"
+	"github.com/limpet-games/limpet/rooms/internal/kind/gametable"
 	"github.com/limpet-games/limpet/rooms/internal/save/codec"
 	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
 	"github.com/limpet-games/limpet/snapshot"
@@ -24,8 +25,9 @@ import (
 
 // Reader reads the states of stored rooms and copies with this build, without starting them. It is safe for concurrent use.
 type Reader struct {
-	Store snapshot.Store
-	Kinds map[string]rooms.Kind // all that the program serves
+	Store  snapshot.Store
+	Kinds  map[string]rooms.Kind // all that the program serves
+	Tables gametable.Source
 	// NewTimer and Rest pace a scan. Rest returns how long to pause after some work.
 	NewTimer func() *timer.Timer
 	Rest     func(now time.Time, worked time.Duration) time.Duration
@@ -105,7 +107,7 @@ func (d *Reader) Replay(id wire.RoomID, l snapshot.LoadResult, lost *game.Losses
 	if _, err := d.Kind(id.Kind()); err != nil {
 		return nil, err
 	}
-	return LoadStored(d.Kinds, id, l, lost, nil)
+	return LoadStored(d.Kinds, d.Tables, id, l, lost, nil)
 }
 
 // Brief returns an error's text without the stack trace that may follow it.
@@ -127,7 +129,7 @@ func (d *Reader) NewPace() *pace.Job {
 
 // LoadStored restores a stored room for inspection only. If trace is not nil, it is called for each journal entry.
 // If lost is not nil, it receives the stored data that this build has no place for.
-func LoadStored(kinds map[string]rooms.Kind, room wire.RoomID, l snapshot.LoadResult, lost *game.Losses,
+func LoadStored(kinds map[string]rooms.Kind, tables gametable.Source, room wire.RoomID, l snapshot.LoadResult, lost *game.Losses,
 	trace func(journal.Entry, *actor.Room)) (a *actor.Room, err error) {
 	defer func() {
 		if v := recover(); v != nil {
@@ -144,7 +146,7 @@ func LoadStored(kinds map[string]rooms.Kind, room wire.RoomID, l snapshot.LoadRe
 	}
 	cfg := actor.Config{
 		Kind: &k, Room: room, Incarnation: l.Claim.Incarnation, Epoch: l.Claim.Epoch + 1, Host: "offline",
-		Journal: c.Journal.Entries, JournalBase: c.Journal.Base, Offline: true, Trace: trace, Lost: lost,
+		Journal: c.Journal.Entries, JournalBase: c.Journal.Base, Offline: true, Trace: trace, Lost: lost, Tables: tables,
 		PerUser: func(kind string) bool { return kinds[kind].PerUser },
 	}
 	if cfg.Poisoned, err = quarantine.PoisonIn(l.Note); err != nil {

@@ -11,7 +11,9 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/actor/game"
+	"github.com/limpet-games/limpet/rooms/internal/engine/tablecache"
 	"github.com/limpet-games/limpet/rooms/internal/kind/gamedata"
+	"github.com/limpet-games/limpet/rooms/internal/kind/gametable"
 	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
 	"github.com/limpet-games/limpet/rooms/internal/manage/declared"
 	"github.com/limpet-games/limpet/rooms/internal/manage/retention"
@@ -41,6 +43,7 @@ type Loader struct {
 	Skipped     int
 
 	shifts    map[string]declared.Shifts // by kind
+	tables    gametable.Values           // nil until the first room is loaded
 	converted conversions
 	hangs     map[string]int // by kind
 }
@@ -108,9 +111,17 @@ func (ld *Loader) load(ctx context.Context, room wire.RoomID, l snapshot.LoadRes
 	if ld.hangs[room.Kind()] >= maxHangs {
 		return rehearsal.Room{Room: room, Error: "other rooms of its kind hang when they start"}, nil
 	}
+	if ld.tables == nil {
+		reading, cancel := context.WithTimeout(ctx, StoreTimeout)
+		defer cancel()
+		var err error
+		if ld.tables, err = tablecache.Read(reading, ld.Store, ld.Kinds); err != nil {
+			return rehearsal.Room{}, err
+		}
+	}
 	done, late := make(chan rehearsal.Room, 1), time.NewTimer(startTimeout)
 	defer late.Stop()
-	go func() { done <- loadRoom(ld.Kinds, ld.shifts[room.Kind()], room, l) }()
+	go func() { done <- loadRoom(ld.Kinds, ld.tables, ld.shifts[room.Kind()], room, l) }()
 	select {
 	case r := <-done:
 		return r, nil
@@ -171,7 +182,7 @@ func eachListed(ctx context.Context, store snapshot.Store, listed []snapshot.Ent
 	return nil
 }
 
-func loadRoom(kinds map[string]rooms.Kind, shifts declared.Shifts, room wire.RoomID, l snapshot.LoadResult) rehearsal.Room {
+func loadRoom(kinds map[string]rooms.Kind, tables gametable.Values, shifts declared.Shifts, room wire.RoomID, l snapshot.LoadResult) rehearsal.Room {
 	k, served := kinds[room.Kind()]
 	r := rehearsal.Room{Room: room, Bytes: len(l.Data), Entries: len(l.Journal.Entries)}
 	if h, err := snapshot.ReadHeader(l.Data); err == nil {
@@ -184,17 +195,20 @@ func loadRoom(kinds map[string]rooms.Kind, shifts declared.Shifts, room wire.Roo
 	var lost game.Losses
 	if err == nil && (k.Durability != rooms.None() || l.Data != nil) {
 		var a *actor.Room
-		if a, err = copies.LoadStored(kinds, room, l, &lost, nil); err == nil {
+		if a, err = copies.LoadStored(kinds, tables, room, l, &lost, nil); err == nil {
 			if _, _, err = a.Encoder().Encode(); err != nil {
 				err = fmt.Errorf("its state cannot be saved again: %w", err)
 			}
 			if err == nil {
 				err = a.Game().CheckOlder()
 			}
+			if wrong := a.Game().CheckTable(); err == nil && wrong != nil {
+				err = fmt.Errorf("the table fails this build's Check, so edit it first: %w", wrong)
+			}
 			lost.Add(&k, a.Unrouted()...)
 			a.Mail().AddUndeliverable(&lost, kinds)
 			if r.Version == k.StateVersion || l.Data == nil { // otherwise Upgrade has converted the values
-				for _, name := range shifts.FindIn(a.Game().State) {
+				for _, name := range shifts.FindIn(a.Game().Stored()) {
 					(*gamedata.Loss)(&lost).Add("constant "+name, k.Obsolete)
 				}
 			}

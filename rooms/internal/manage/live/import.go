@@ -160,6 +160,9 @@ func (c *stateImport) Encode(l engine.Loop, old []byte, version uint32) []byte {
 
 // encodeDraft returns the body of a checkpoint with the new state, if the store would take that.
 func (c *stateImport) encodeDraft(l engine.Loop, now time.Time, version uint32) ([]byte, error) {
+	if err := c.Draft.Replaces(l.Actor().Game()); err != nil {
+		return nil, err
+	}
 	body, cut, err := l.Actor().Encoder().EncodeDraft(c.Draft)
 	if err != nil {
 		return nil, err

@@ -85,6 +85,9 @@ func (c *Import) CompareWith(k *rooms.Kind, old any) error {
 		return badRequest("%s", copies.Brief(err))
 	}
 	c.Result.Difference, c.edit = document.Compare(nil, old, next), document.NewEdit(old, next)
+	if err := c.Draft.CheckChange(c.Result.Difference); err != nil {
+		return badRequest("%s", copies.Brief(err))
+	}
 	return nil
 }
 

@@ -11,9 +11,12 @@ import (
 
 // Shared returns the paths of the saved fields whose memory two states have in common. a and b point to states of f's type.
 // The path "State" means that they are one.
-func (f Form) Shared(a, b any) (paths []string) {
+func (f Form) Shared(a, b any) (paths []string) { return f.SharedWithOther(a, f, b) }
+
+// SharedWithOther is like Shared, where b has the type of another form. The paths are those in a.
+func (f Form) SharedWithOther(a any, other Form, b any) (paths []string) {
 	defer runtime.KeepAlive([]any{a, b}) // the regions are only addresses
-	others := f.writable(b)
+	others := other.writable(b)
 	var end uintptr // of the regions in others that have been passed
 	for _, r := range f.writable(a) {
 		for len(others) > 0 && others[0].from <= r.from {
