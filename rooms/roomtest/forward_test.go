@@ -251,3 +251,24 @@ func TestForwardedResponseHasTheTypeOfItsRoute(t *testing.T) {
 		}
 	}
 }
+
+func TestForwardedResponseWaitsForAFailedRefund(t *testing.T) {
+	rt := roomtest.New(t, remitterKind(rooms.OnFailure(anyRemitter.refund)))
+	ann := rt.Join("ann", nil)
+	var got string
+	rt.Go(func() {
+		got = outcome(ann.Request(Remit{Path: []string{"till/b"}, Gold: 5}))
+		got += fmt.Sprint(", with ", roomtest.State[remitter](rt).Gold)
+	})
+	rt.Stall(time.Second)
+	rt.Reply(rt.Sent()[0], nil, rooms.Refuse("no"))
+	rt.Advance(300 * time.Millisecond)
+	if got != "" {
+		t.Errorf("before the retry: %s", got)
+	}
+	rt.Crash()
+	rt.Advance(time.Hour)
+	if got != "refused: no, with 0" {
+		t.Errorf("got %q", got)
+	}
+}

@@ -20,6 +20,45 @@ import (
 // A message that fails is reported to its sender's handler. If that has no route for it, the message is kept as a failed
 // call, which an operator sends again or discards. A room that has closed keeps it in its copy; see checkpoint.Reopen.
 
+// callReply passes an outcome to its route, and only after that has returned, to the request for which it was forwarded.
+func (f *Part) callReply(p poison.ID, d *checkpoint.Delivery) {
+	heard, err := f.calls.Hears(d.Sent), mail.ErrorOf(d.Code, d.Data)
+	f.hear(p, d, heard, err)
+	if f.env.Failure != nil {
+		return
+	}
+	relayed := d.Message != 0 && f.relay(p, d)
+	switch isObsolete := d.Shape != 0; { // unless a route takes it
+	case heard, relayed, d.Harmless(), f.env.Failure != nil:
+	case isObsolete:
+		f.env.Log.Warn(reason.LogMessageFailed, "to", d.Name, "err", err)
+	default:
+		f.KeepMessage(d, err)
+	}
+}
+
+func (f *Part) hear(p poison.ID, d *checkpoint.Delivery, hasRoute bool, outcome error) {
+	f.calls.Enter(p)
+	defer f.calls.Guard()
+	if err := game.ReplyMisfits(f.env.Kind, d.Shape, d.Sent).OfReplies(); err != nil {
+		panic(err) // it could not be kept, or another build has handled it in the journal
+	}
+	data := d.Data
+	if outcome != nil {
+		data = nil
+	}
+	if hasRoute {
+		f.calls.Reply(d.Name, d.Sent, data, outcome)
+	}
+}
+
+// relay counts as a call of the handler, because the game's types may have methods for JSON.
+func (f *Part) relay(p poison.ID, d *checkpoint.Delivery) bool {
+	f.calls.Enter(p)
+	defer f.calls.Guard()
+	return f.mail.Relay(d)
+}
+
 // KeepMessage keeps the message of a delivery, which has failed for a reason that the handler cannot hear of.
 func (f *Part) KeepMessage(d *checkpoint.Delivery, cause error) {
 	f.env.Log.Warn(reason.LogMessageFailed, "to", d.Name, "err", cause)

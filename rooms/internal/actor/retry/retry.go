@@ -13,7 +13,6 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/call"
 	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
@@ -70,6 +69,10 @@ func (f *Part) list() *failed.List {
 
 // Call makes the call, and attributes a failure to p. It does nothing if this build lacks the method.
 func (f *Part) Call(p poison.ID, d *checkpoint.Delivery) {
+	if d.Kind == poison.Reply {
+		f.callReply(p, d)
+		return
+	}
 	f.calls.Enter(p)
 	defer f.calls.Guard()
 	switch h := f.calls.Game.Handler; d.Kind {
@@ -84,26 +87,6 @@ func (f *Part) Call(p poison.ID, d *checkpoint.Delivery) {
 	case poison.TransferDone:
 		if h, ok := h.(rooms.Transferred); ok {
 			h.TransferDone(f.calls.Room(), rooms.TransferResult{Room: d.Name, Members: d.Members, Refused: d.Refused, Err: mail.ErrorOf(d.Code, d.Data)})
-		}
-	case poison.Reply:
-		if err := game.ReplyMisfits(f.env.Kind, d.Shape, d.Sent).OfReplies(); err != nil {
-			panic(err) // it could not be kept, or another build has handled it in the journal
-		}
-		data, err := d.Data, mail.ErrorOf(d.Code, d.Data)
-		if err != nil {
-			data = nil
-		}
-		heard := f.calls.Hears(d.Sent)
-		if heard {
-			f.calls.Reply(d.Name, d.Sent, data, err)
-		}
-		relayed := f.mail.Relay(d)
-		switch isObsolete := d.Shape != 0; { // unless a route takes it
-		case heard, relayed, d.Harmless():
-		case isObsolete:
-			f.env.Log.Warn(reason.LogMessageFailed, "to", d.Name, "err", err)
-		default:
-			f.KeepMessage(d, err)
 		}
 	case poison.Send:
 		if err := f.mail.SendMessage(d.Name, d.Sent); err != nil {
