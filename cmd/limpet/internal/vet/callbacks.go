@@ -155,6 +155,6 @@ func routeFor(params, results []types.Type) string {
 	}
 	return map[string]string{
 		"RM_>E": "OnInput", "RM_>_E": "OnRequest", "RS_>_E": "OnMessage", "RS__E>": "OnReply", "R_>_E": "OnCommand", "R_>E": "OnConfigure",
-		"RM__>E": "OnAdmit",
+		"RM__>E": "OnAdmit", "RS_E>": "OnFailure",
 	}[shape]
 }

@@ -21,8 +21,11 @@ func (g *game) checkMessages() {
 			name = "host.Lookup" // it has the same parameters
 		}
 		switch {
-		case name == "rooms.Send" && len(call.Args) == 3:
+		case isSend(name) && len(call.Args) == 3:
 			g.checkHandled(call.Args[2], nil, "OnMessage")
+			if name == "rooms.Forward" {
+				g.checkForwarded(call)
+			}
 		case name == "host.Lookup" && len(call.Args) == 4:
 			g.checkHandled(call.Args[2], call.Args[3], "OnMessage")
 		case name == "host.Call" && len(call.Args) == 4:
@@ -35,6 +38,22 @@ func (g *game) checkMessages() {
 		if why := g.misfit("OnMessage", r.in, r.out); r.role == "OnReply" && why != "" {
 			g.report(r.at.Pos(), "%s: make the types agree", why)
 		}
+	}
+}
+
+// isSend reports whether the function with a qualified name sends a message, with the parameters of rooms.Send.
+func isSend(name string) bool {
+	return name == "rooms.Send" || name == "rooms.Notify" || name == "rooms.Forward"
+}
+
+// checkForwarded checks that the reply to a call of rooms.Forward fits its result.
+func (g *game) checkForwarded(call *ast.CallExpr) {
+	results, is := g.info.TypeOf(call).(*types.Tuple)
+	if !is {
+		return
+	}
+	if why := g.misfit("OnMessage", g.info.TypeOf(call.Args[2]), results.At(0).Type()); why != "" {
+		g.report(call.Pos(), "%s: make the types agree", why)
 	}
 }
 

@@ -38,7 +38,7 @@ func (g *game) checkTargets() {
 			switch name := g.called(e); {
 			case name == "rooms.UserRoom" && len(e.Args) == 2:
 				targets[e.Args[0]] = g.text(e.Args[0])
-			case name == "rooms.Send" && len(e.Args) == 3, (name == "host.Lookup" || name == "host.Call") && len(e.Args) == 4:
+			case isSend(name) && len(e.Args) == 3, (name == "host.Lookup" || name == "host.Call") && len(e.Args) == 4:
 				id := e.Args[1]
 				for sum, is := id.(*ast.BinaryExpr); is && g.text(id) == ""; sum, is = id.(*ast.BinaryExpr) {
 					id = sum.X

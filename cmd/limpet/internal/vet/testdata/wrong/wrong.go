@@ -131,7 +131,11 @@ func (p *payer) pay(r rooms.Room, m rooms.Member, _ Pay) error {
 	_ = rooms.UserRoom("paeyr", m.User())               // want did you mean "payer"
 	_ = rooms.RunTask(r, "receipt", nil)                // want no task "receipt"
 	_ = rooms.Send(r, "payer/b", Credit{})
-	return rooms.Send(r, "payer/b", Refund{}) // want no kind handles Refund
+	_ = rooms.Notify(r, "payr/b", Credit{}) // want did you mean "payer"
+	_, _ = rooms.Forward[Receipt](r, "payer/b", Credit{})
+	_, _ = rooms.Forward[string](r, "payer/b", Credit{}) // want does not fit string
+	_, _ = rooms.Forward[any](r, "payer/b", Refund{})    // want no kind handles Refund
+	return rooms.Send(r, "payer/b", Refund{})            // want no kind handles Refund
 }
 
 func (p *payer) credit(r rooms.Room, _ string, _ Credit) (Receipt, error) {
@@ -144,6 +148,7 @@ func (p *payer) paid(rooms.Room, string, Credit, string, error)           {}
 func (p *payer) Input(rooms.Room, rooms.Member, []byte)                   { p.state.N++ }     // want neither a callback
 func (p *payer) refund(rooms.Room, string, Refund) (any, error)           { return nil, nil } // want add rooms.OnMessage((*payer).refund)
 func (p *payer) refunded(rooms.Room, string, Refund, any, error)          {}                  // want add rooms.OnReply(
+func (p *payer) bounced(rooms.Room, string, Refund, error)                {}                  // want add rooms.OnFailure(
 func balance(*payer, rooms.Room, rooms.Member, struct{}) (Receipt, error) { panic("") }       // want add rooms.OnRequest(balance)
 
 func admit(ctx context.Context, a rooms.Applicant) ([]byte, error) {
