@@ -84,6 +84,7 @@ var workloadKinds = []workloadKind{
 	{"canvas", newCanvas},
 	{"defaults", newDefaults},
 	{"worlds", newWorlds},
+	{"forwards", newForwards},
 }
 
 // inEverySeed names the workloads that run beside those which a seed picks, so that every fault meets builds that differ.
@@ -135,7 +136,7 @@ var expectedCounts = []string{
 	"undone edits", "rooms brought back", "bazaars",
 	"confirmed decisions", "shipments across builds",
 	"sign-ins", "sign-outs", "deleted accounts", "moved logins", "lost responses of sign-ins",
-	"client versions", "paths replaced in time",
+	"forwarded requests", "client versions", "paths replaced in time",
 	"lobbies", "followed rematches", "refused lobbies",
 	"repeated joins", "reclaimed seats", "panics of hecklers", "honest visits", "prizes", "worlds",
 }
