@@ -14,7 +14,7 @@
 // # Games of several rooms
 //
 //   - [Transfer] moves players to another room.
-//   - [Send], [OnMessage] and [OnReply] move data and goods between rooms, exactly once.
+//   - [Send], [Forward], [OnMessage] and [OnFailure] move data and goods between rooms, exactly once.
 //   - [Kind.PerUser] gives each player a room, such as a profile, and [OnAdmit] reads it
 //     before a join. [Kind.Names] makes rooms global.
 //   - A [Table] holds prices and rewards that a designer changes without a deploy.

@@ -19,7 +19,8 @@ import (
 //
 // Every message has exactly one outcome, a reply or an error, which the sender
 // receives later with [OnReply]. So to move an item, remove it when Send succeeds,
-// and put it back if the outcome is an error.
+// and put it back if the outcome is an error; see [OnFailure]. A failure that no route
+// hears is kept for the operator. See also [Forward] and [Notify].
 //
 // If Send returns an error, nothing was sent. It fails if to or msg is invalid,
 // if the message exceeds [MaxMessageBytes], in read-only calls, in the Stop of

@@ -50,7 +50,8 @@ func OnInput[H Handler, In any](f func(h H, r Room, m Member, in In) error) Rout
 // OnRequest returns a route for requests of type In. A request is an input whose
 // sender waits for a response: f is called exactly once, in order with the member's
 // other inputs. An error rejects the request but does not undo any changes; use
-// [Refuse] to give the player a reason. To respond later, see [Defer].
+// [Refuse] to give the player a reason. To let another room respond, see [Forward],
+// and to respond later, see [Defer].
 //
 // The response, at most 64 KiB, is sent as JSON, a []byte as is, and a nil any as no
 // data. If JSON cannot carry it, as with NaN, the request fails with "answer_lost".
@@ -96,7 +97,8 @@ func OnMessage[H Handler, In, Out any](f func(h H, r Room, from string, in In) (
 // called exactly once for each successful [Send], when the outcome is durable in the
 // target. It receives the message as it was sent, and its reply or its error. For
 // types without such a route, and after the room has closed, replies are discarded,
-// and a message that has failed is kept for the operator as a failed call.
+// and a message that has failed is kept for the operator as a failed call; but see
+// [Notify]. For a function that only needs the failures, see [OnFailure].
 //
 // An error is definite: the target has rejected the message or will never see it. It
 // is a [*Refusal] if the target returned one, [ErrNoRoom], or another error that says

@@ -30,7 +30,7 @@ type Query struct {
 	Users []string `json:"users,omitzero"`
 
 	// Request is ignored by the board. A room can keep the result of [rooms.Defer] in it,
-	// to pass the answer on.
+	// to change the answer before it responds. Otherwise [rooms.Forward] is enough.
 	Request rooms.ResponseID `json:"request,omitempty"`
 }
 

@@ -89,7 +89,6 @@ func (r *reader) writeTugOfWar() {
 		must(r.t, os.WriteFile(filepath.Join(r.game, name), []byte(text), 0o644))
 	}
 	r.edit("tug.go", "Wins[team]++", "Wins[team]++\nt.pay(r, team)")
-	r.edit("tug.go", "(*tug).pull)", "(*tug).pull), rooms.OnReply((*tug).paid)")
 	r.edit("main.go", "TugKind()", "TugKind(), ProfileKind()")
 	r.sh(r.game, `go mod init example.com/mygame
 		go mod edit -require github.com/limpet-games/limpet@v0.0.0 -replace "github.com/limpet-games/limpet=$LIMPET_CHECKOUT" \

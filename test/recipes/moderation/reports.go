@@ -16,7 +16,7 @@ func ReportsKind(moderators ...string) rooms.Kind {
 		New: func() rooms.Handler { return &reports{moderators: moderators} },
 		Routes: []rooms.Route{
 			rooms.OnJoin((*reports).join), rooms.OnMessage((*reports).file), rooms.OnInput((*reports).dismiss),
-			rooms.OnInput((*reports).mute), rooms.OnReply((*reports).muted),
+			rooms.OnInput((*reports).mute), rooms.OnFailure((*reports).notMuted),
 			rooms.OnCommand((*reports).export), rooms.OnCommand((*reports).forget),
 		},
 	}
@@ -81,10 +81,8 @@ func (d *reports) mute(r rooms.Room, m rooms.Member, in Mute) error {
 	return rooms.Send(r, rooms.UserRoom("profile", in.User), Muted{m.User(), until})
 }
 
-func (d *reports) muted(r rooms.Room, to string, sent Muted, _ struct{}, err error) {
-	if err != nil {
-		tell(r, sent.By, "The mute did not reach "+to+". Try again.")
-	}
+func (d *reports) notMuted(r rooms.Room, to string, sent Muted, _ error) {
+	tell(r, sent.By, "The mute did not reach "+to+". Try again.")
 }
 
 func (d *reports) export(_ rooms.Room, in rooms.UserExport) (said []string, _ error) {

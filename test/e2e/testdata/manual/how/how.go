@@ -19,10 +19,10 @@ func kinds() []rooms.Kind {
 		New: func() rooms.Handler { return &profile{state: Profile{Gold: 100, Friends: map[string]bool{}}} },
 		Routes: []rooms.Route{
 			rooms.OnJoin((*profile).join), rooms.OnMessage((*profile).result), rooms.OnMessage((*profile).entered),
-			rooms.OnRequest((*profile).whisper), rooms.OnMessage((*profile).hear), rooms.OnReply((*profile).whispered),
+			rooms.OnRequest((*profile).whisper), rooms.OnMessage((*profile).hear),
 			rooms.OnInput((*profile).bid), rooms.OnReply((*profile).settled), rooms.OnMessage((*profile).paid),
-			rooms.OnInput((*profile).rename), rooms.OnReply((*profile).renamed),
-			rooms.OnInput((*profile).addFriend), rooms.OnMessage((*profile).presence), rooms.OnReply((*profile).told),
+			rooms.OnRequest((*profile).rename), rooms.OnReply((*profile).renamed),
+			rooms.OnInput((*profile).addFriend), rooms.OnMessage((*profile).presence), rooms.OnFailure((*profile).told),
 		},
 		Tells: []any{Heard{}},
 	}, {
@@ -42,7 +42,6 @@ func kinds() []rooms.Kind {
 
 type Profile struct {
 	User, Name, Place string
-	NameTaken         bool
 	Gold, Wins        int
 	Items             []string
 	Friends           map[string]bool

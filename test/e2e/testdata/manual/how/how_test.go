@@ -56,11 +56,13 @@ func TestEscrow(t *testing.T) {
 
 func TestNamesAreUnique(t *testing.T) {
 	w, ann, bob := world(t)
-	ann.Input(Rename{"Otter"})
+	if _, err := ann.Request(Rename{"Otter"}); err != nil {
+		t.Fatal(err)
+	}
 	w.Advance(time.Hour)
-	bob.Input(Rename{"OTTER"})
-	if a, b := profileOf(w, "ann"), profileOf(w, "bob"); a.Name != "Otter" || b.Name != "" || !b.NameTaken {
-		t.Errorf("got %+v and %+v", a, b)
+	_, err := bob.Request(Rename{"OTTER"})
+	if a, b := profileOf(w, "ann"), profileOf(w, "bob"); a.Name != "Otter" || b.Name != "" || err == nil {
+		t.Errorf("got %+v, %+v and %v", a, b, err)
 	}
 }
 
@@ -90,7 +92,7 @@ func TestWhisper(t *testing.T) {
 	if got := bob.Next().String(); got != `{"type":"Heard","From":"ann","Text":"hi"}` {
 		t.Errorf("bob got %s", got)
 	}
-	if _, err := ann.Request(Whisper{"nobody", "hi"}); err == nil || err.Error() != "refused: no such player" {
+	if _, err := ann.Request(Whisper{"nobody", "hi"}); err == nil || err.Error() != "refused: no such profile" {
 		t.Errorf("a whisper to nobody: %v", err)
 	}
 }
