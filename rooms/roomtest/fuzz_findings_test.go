@@ -324,7 +324,7 @@ func (c *courtier) punch(r rooms.Room, _ rooms.Member, in Punch) error {
 }
 
 func TestFuzzTellsAMissingKindFromAMissingRoom(t *testing.T) {
-	for to, want := range map[string]string{"wins.shard/1": "Game.Kinds has no kind wins.shard", "court/other": "Add a route of rooms.OnReply"} {
+	for to, want := range map[string]string{"wins.shard/1": "Game.Kinds has no kind wins.shard", "court/other": "a route of rooms.OnFailure"} {
 		kind := rooms.Kind{Name: "court", New: func() rooms.Handler { return &courtier{to: to} }, Routes: []rooms.Route{rooms.OnInput((*courtier).punch)}}
 		wantFinding(t, fuzzAfter(t, "ann join court\nann input court {\"type\":\"Punch\"}", roomtest.Game{Kinds: []rooms.Kind{kind}}), want)
 	}

@@ -84,7 +84,7 @@ func TestChangesAreComplete(t *testing.T) {
 	constructor := regexp.MustCompile(`(?m)^func (On\w+)\[`)
 	for _, file := range files {
 		for _, found := range constructor.FindAllStringSubmatch(read(file), -1) {
-			keepsData := found[1] != "OnSpectate"
+			keepsData := found[1] != "OnSpectate" && found[1] != "OnFailure" // the latter makes a route for replies
 			if keepsData && !slices.ContainsFunc(channels, func(ch channel) bool { return ch.routes == found[1] }) {
 				t.Errorf("channels lacks rooms.%s", found[1])
 			}

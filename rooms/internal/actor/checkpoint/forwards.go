@@ -9,7 +9,7 @@ import (
 // Forward links a deferred response to the message whose outcome it will be; see rooms.Forward.
 type Forward struct {
 	_        struct{} `cbor:",toarray"`
-	Message  uint64   // its number
+	Number   uint64   // of the message
 	Response uint64   // the ID of a Deferral
 	Route    string   // the name of the request's type, which a message does not need
 }

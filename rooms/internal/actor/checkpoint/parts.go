@@ -162,7 +162,7 @@ type Delivery struct {
 	Shape   uint32           `cbor:"11,keyasint,omitempty"` // of a reply's route; see ReplyShapes
 	SentBy  compat.ID        `cbor:"12,keyasint,omitempty"` // of a reply, the author of Sent
 	Author  compat.ID        `cbor:"13,keyasint,omitempty"` // and that of Data
-	Message uint64           `cbor:"14,keyasint,omitempty"` // of a reply, the number of Sent if that was forwarded
+	Number  uint64           `cbor:"14,keyasint,omitempty"` // of a reply, the number of Sent if that was forwarded
 	Notice  bool             `cbor:"15,keyasint,omitempty"` // of a reply, whether Sent is one of Body.Notices
 }
 

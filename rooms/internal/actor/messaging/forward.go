@@ -44,7 +44,7 @@ func (f *forwards) addLink(link checkpoint.Forward) {
 	if f.links == nil {
 		f.links = map[uint64]checkpoint.Forward{}
 	}
-	f.links[link.Message] = link
+	f.links[link.Number] = link
 }
 
 func (f *forwards) addNotice(n uint64) {
@@ -83,7 +83,7 @@ func (m *Part) Forward(to string, data []byte, send func(to string, data []byte)
 		m.forwards.unsent = &stopped{link, to, data, err}
 		return
 	}
-	link.Message = m.box.LastNumber()
+	link.Number = m.box.LastNumber()
 	m.forwards.addLink(link)
 	m.box.Await(wire.RoomID(to))
 }
@@ -121,7 +121,7 @@ func (m *Part) hear(action poison.ID, s *stopped) {
 // deliveryOf returns the call for the final outcome e of a message, which from then on says whether that was a notice.
 func (m *Part) deliveryOf(e *mail.Event, sent *mail.Message) checkpoint.Delivery {
 	d := checkpoint.DeliveryOfReply(e, sent)
-	d.Message, d.Notice = m.forwards.links[sent.N].Message, m.forwards.notices[sent.N]
+	d.Number, d.Notice = m.forwards.links[sent.N].Number, m.forwards.notices[sent.N]
 	delete(m.forwards.notices, sent.N)
 	return d
 }
@@ -132,8 +132,8 @@ func (m *Part) Relay(d *checkpoint.Delivery) bool {
 	if m == nil {
 		return false
 	}
-	link, ok := m.forwards.links[d.Message]
-	delete(m.forwards.links, d.Message)
+	link, ok := m.forwards.links[d.Number]
+	delete(m.forwards.links, d.Number)
 	return ok && m.relay(link, d.Name, d.Data, mail.ErrorOf(d.Code, d.Data))
 }
 
@@ -206,7 +206,7 @@ func (m *Part) saveForwards(b *checkpoint.Body) {
 			b.Require(checkpoint.AwayFormat)
 		}
 	}
-	slices.SortFunc(b.Forwards, func(x, y checkpoint.Forward) int { return cmp.Compare(x.Message, y.Message) })
+	slices.SortFunc(b.Forwards, func(x, y checkpoint.Forward) int { return cmp.Compare(x.Number, y.Number) })
 }
 
 func (m *Part) restoreForwards(b *checkpoint.Body) {

@@ -316,7 +316,7 @@ func (m *Part) reply(e *mail.Event, sent mail.Message) {
 	}
 	mayBeKept := e.Skipped || len(m.lostRoutes) > 0 // as a failed call, for another build
 	d := m.deliveryOf(e, &sent)
-	isForHandler := sent.Service == mail.Game && (m.calls.Handles(route.Reply) || mayBeKept || d.Message != 0)
+	isForHandler := sent.Service == mail.Game && (m.calls.Handles(route.Reply) || mayBeKept || d.Number != 0)
 	switch {
 	case sent.Service == mail.Transfer:
 		if err := m.members.Transit.Out.Resolve(e, sent.Data); err != nil {

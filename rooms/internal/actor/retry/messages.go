@@ -27,7 +27,7 @@ func (f *Part) callReply(p poison.ID, d *checkpoint.Delivery) {
 	if f.env.Failure != nil {
 		return
 	}
-	relayed := d.Message != 0 && f.relay(p, d)
+	relayed := d.Number != 0 && f.relay(p, d)
 	switch isObsolete := d.Shape != 0; { // unless a route takes it
 	case heard, relayed, d.Harmless(), f.env.Failure != nil:
 	case isObsolete:
