@@ -33,7 +33,7 @@ func (r *run) rollGateway(ctx context.Context, n api.NodeReport) error {
 	if r.restartGateway != nil {
 		return r.restartByCommand(ctx, n)
 	}
-	before, err := r.state(ctx, n.Name)
+	before, err := r.awaitServing(ctx, n.Name) // a host that has just restarted may not know it yet
 	if err != nil {
 		return err
 	}

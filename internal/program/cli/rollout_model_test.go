@@ -60,6 +60,7 @@ type modelCluster struct {
 	rejections []api.Rejection  // of every plan
 	players    int
 	loads      int64 // rooms that do not load after an undo
+	unseen     int   // the requests for a gateway's state that fail, as at a host that has just restarted
 
 	mu         sync.Mutex
 	nodes      []*modelNode
@@ -196,6 +197,11 @@ func (c *modelCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			}
 		}
 		n := c.node(q.Host)
+		if n.isGateway() && r.Method == http.MethodGet && c.unseen > 0 {
+			c.unseen--
+			http.Error(w, "no such node", http.StatusBadRequest)
+			return
+		}
 		if err := n.claim.Admit(q.Rollout); err != nil && r.Method == http.MethodPost {
 			w.WriteHeader(http.StatusConflict)
 			response = map[string]string{"error": err.Error()}

@@ -106,6 +106,14 @@ func TestABuildThatSomeHostsLackIsRefusedAtOnce(t *testing.T) {
 	})
 }
 
+func TestRolloutWaitsUntilARestartedHostKnowsTheGateway(t *testing.T) {
+	withInstalled(t, func(c *modelCluster) {
+		c.install("v2", "g2")
+		c.unseen = 3
+		c.rollout("--canary 0", 0, "v2 v2 v2 g2")
+	})
+}
+
 func TestBuildsAreComparedByTheirContents(t *testing.T) {
 	for _, platform := range []string{"", "linux/arm64"} {
 		withInstalled(t, func(c *modelCluster) {

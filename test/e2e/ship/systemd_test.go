@@ -4,6 +4,7 @@ package ship
 
 import (
 	"bufio"
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -112,7 +113,12 @@ func (s *systemd) commands(unit, directive string) (all []*exec.Cmd, err error) 
 func (s *systemd) run(unit, directive string) error {
 	all, err := s.commands(unit, directive)
 	for _, cmd := range all {
-		err = errors.Join(err, cmd.Run())
+		var said bytes.Buffer
+		cmd.Stdout = io.MultiWriter(s.log, &said)
+		cmd.Stderr = cmd.Stdout
+		if failed := cmd.Run(); failed != nil {
+			err = errors.Join(err, fmt.Errorf("%w: %q", failed, &said))
+		}
 	}
 	return err
 }
