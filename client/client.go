@@ -70,7 +70,7 @@ type Config struct {
 	Reclaim bool
 
 	// OnEvent is called for every event of every room, one at a time and in order. The connection is not read during
-	// the call, so OnEvent must not block or call Close, Join, Find, Leave, Request, Settle, Ready, Await, List, Browse
+	// the call, so OnEvent must not block or call Close, Join, Find, Leave, StepAway, Request, Settle, Ready, Await, List, Browse
 	// or Watch. It may call Send, SendLatest and Sees. The event and the data it refers to are valid only during the
 	// call.
 	OnEvent func(*Room, Event)

@@ -92,7 +92,11 @@ func (c *conn) handleSkip(msg []byte) error {
 func (c *conn) handleLeave(msg []byte) error {
 	f, err := wire.DecodeLeave(msg)
 	var head [routing.MaxHead]byte
-	return c.forward(f.Handle, f.N, err, peer.KindLeave, peer.AppendLeave(head[:0], peer.Who{}, f.N), nil)
+	leave := peer.AppendLeave(head[:0], peer.Who{}, f.N)
+	if f.GivesUp {
+		leave = peer.AppendGivesUp(leave)
+	}
+	return c.forward(f.Handle, f.N, err, peer.KindLeave, leave, nil)
 }
 
 // maxInputNumber is the highest input number that a JavaScript number can hold.

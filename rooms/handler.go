@@ -18,6 +18,7 @@
 //   - [Kind.PerUser] gives each player a room, such as a profile, and [OnAdmit] reads it
 //     before a join. [Kind.Names] makes rooms global.
 //   - A [Table] holds prices and rewards that a designer changes without a deploy.
+//   - [Kind.UserSeats] and [SeatUser] keep seats for users who are away for days.
 //   - [SetAlarm] starts a room at a given time, and [RunTask] calls other services.
 //   - [OnConfigure] and [OnCommand] handle settings, and commands from HTTP routes.
 //
@@ -104,7 +105,8 @@ type Syncer interface {
 
 // Dropper is implemented by handlers that track disconnects. Dropped is called
 // when a member loses its connection, and Back when it reconnects within
-// [Kind.Grace]. If the grace period expires, Leave is called instead of Back.
+// [Kind.Grace]. If the grace period expires, Leave is called instead of Back. With
+// [Kind.UserSeats], they are called whenever a user goes away and returns.
 //
 // A crash or restart of a host or gateway is not a disconnect: its players count
 // as connected, and Dropped is called only for those who do not return.

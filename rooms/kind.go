@@ -83,6 +83,12 @@ type Kind struct {
 	// by matchmaking. Their user's join or transfer creates them, and so do the
 	// backend and a message from a room in which she has played.
 	PerUser bool
+	// UserSeats makes each seat belong to a user, for games whose players come and go.
+	// A user has one member, with one ID, until she leaves, is kicked or is deleted. Every
+	// join of hers returns to it, whatever its data, and replaces her previous tab. Grace
+	// then ends only the seats of anonymous players, and a room whose users are all
+	// disconnected counts as empty. See [SeatUser].
+	UserSeats bool
 
 	// --- Lifetimes and buffers ---
 
@@ -271,6 +277,9 @@ func (k Kind) Checked() (Kind, error) {
 	}
 	if k.Durability == (Durability{}) {
 		k.Durability = k.defaultDurability()
+	}
+	if k.UserSeats && k.Durability.none {
+		return k, fmt.Errorf("kind %s: UserSeats needs a durability, because the seats last while their room is only in the store", k.Name)
 	}
 	if k.Mailbox == 0 && k.MaxMembers > 4096 {
 		k.Mailbox = k.MaxMembers

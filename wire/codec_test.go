@@ -145,7 +145,7 @@ func fixed(k frameKind, msg []byte) int {
 			return 1 + 4 + 1
 		}
 		return 1 + 4 + 1 + 8
-	case "input", "message":
+	case "input", "message", "leave":
 		return 1 + 4 + 8
 	case "request":
 		return 1 + 4 + 8 + 8

@@ -12,7 +12,7 @@ const (
 	TypeResume Type = 0x03 // u32 ref | bytes16 token | u64 epoch | u64 seq | bytes16 join data [| u64 state epoch | u64 version]
 	TypeInput  Type = 0x04 // u32 handle | u64 n | rest payload
 	TypeSkip   Type = 0x05 // u32 handle | u64 from | u64 to
-	TypeLeave  Type = 0x06 // u32 handle | u64 n (a leave is its instance's last input)
+	TypeLeave  Type = 0x06 // u32 handle | u64 n [| u8 gives up] (a leave is its instance's last input)
 	TypePing   Type = 0x07 // u64 echo
 	TypeFind   Type = 0x09 // u32 ref | str8 kind | bytes16 filter | bytes16 data [| JoinKey]
 	TypeBrowse Type = 0x0A // u32 ref | u8 watch | u16 most | str8 kind | str8 after | bytes16 filter
@@ -138,6 +138,8 @@ type Skip struct {
 type Leave struct {
 	Handle Handle
 	N      Input
+	// GivesUp also ends a seat that belongs to the user. Otherwise only this client's part in it ends.
+	GivesUp bool
 }
 
 // Welcome is the response to a Hello. The client must send a message at least every Heartbeat milliseconds, and should

@@ -185,13 +185,18 @@ func DecodeSkip(msg []byte) (Skip, error) {
 func (f Leave) Append(b []byte) []byte {
 	b = append(b, byte(TypeLeave))
 	b = be.AppendUint32(b, uint32(f.Handle))
-	return be.AppendUint64(b, uint64(f.N))
+	b = be.AppendUint64(b, uint64(f.N))
+	if f.GivesUp {
+		return append(b, 1)
+	}
+	return append(b, 0)
 }
 
 // DecodeLeave decodes a message of TypeLeave.
 func DecodeLeave(msg []byte) (Leave, error) {
 	r := body(msg)
 	f := Leave{Handle: Handle(r.U32("handle")), N: Input(r.U64("n"))}
+	f.GivesUp = r.Len() > 0 && r.U8("gives up") == 1
 	if r.err == nil && f.N == 0 {
 		r.Fail(fmt.Errorf("n 0: inputs are numbered from 1"))
 	}

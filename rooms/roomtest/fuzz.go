@@ -94,6 +94,8 @@ const (
 // right after they have acted. In a game with slow steps, as on a large map, a route that
 // Fuzz had no time to reach is only a warning.
 //
+// In a game with [rooms.Kind.UserSeats], users also step away, and return after hours or weeks.
+//
 // Other scripts wait for timers that have not fired yet, such as the end of a match. A warning names those that never did.
 //
 // Another warning names a state that is on its way to the size limit; see [New]. To find one, Fuzz repeats an input
@@ -121,6 +123,7 @@ const (
 //     player is transferred or 32 rooms have been created.
 //   - stream-input and stream-request do the same 100 times a second, while time passes.
 //   - USER leave ROOM leaves. Likewise, drop disconnects, back reconnects and spectate watches.
+//   - USER away ROOM steps away. absence DURATION does that for all players, and waits that long.
 //   - USER bot ROOM joins, and runs that entry of [Game.Bots] until another step acts for
 //     one of the bot's memberships.
 //   - crowd ROOM N joins N new users.

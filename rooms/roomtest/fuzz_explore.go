@@ -63,6 +63,9 @@ func (g *fuzzer) explore(seed uint64) *run {
 func pick[T any](rng *rand.Rand, from []T) T { return from[rng.IntN(len(from))] }
 
 func (x *explorer) choose() step {
+	if s, ok := x.absence(); ok {
+		return s
+	}
 	action, total := "", 0
 	for i, a := range actions {
 		if total += x.weights[i]; x.weights[i] > 0 && x.rng.IntN(total) < x.weights[i] {
@@ -149,7 +152,7 @@ func (x *explorer) ofMember(s step) step {
 			s.room = x.nameOf(x.member(s).rt)
 		}
 		return x.joinStep(s.user, s.action, s.room)
-	case "leave", "drop":
+	case "leave", "away", "drop":
 		return s
 	case "back":
 		if !x.member(s).Connected() {

@@ -178,7 +178,7 @@ func (r *run) step(s step) {
 	r.stepBegan = r.w.now
 	before := r.events.Load()
 	r.do(s)
-	concernsTime := s.action == "latency" || s.action == "wait" || s.hurries()
+	concernsTime := s.action == "latency" || s.action == "wait" || s.action == "absence" || s.hurries()
 	if r.events.Load() == before && !concernsTime {
 		r.script[len(r.script)-1].futile = true
 	}
@@ -320,6 +320,7 @@ func (r *run) rest() {
 			}
 		}
 	}
+	r.giveUpSeats()
 	if r.AtRest != nil {
 		r.advance(10*time.Minute, nil)
 	} else {
@@ -410,6 +411,8 @@ func (r *run) do(s step) {
 		r.wait(&r.script[len(r.script)-1])
 	case "failover", "outage":
 		r.beginTrial(s, rt)
+	case "absence":
+		r.stayAway(s.wait)
 	case "hurry":
 		r.hurry()
 	case "latency":
@@ -468,6 +471,8 @@ func (r *run) act(s step, p *Player) {
 		r.stream(s, p)
 	case "leave":
 		p.Leave()
+	case "away":
+		p.StepAway()
 	case "drop":
 		if p.Connected() {
 			p.Drop()

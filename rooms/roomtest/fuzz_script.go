@@ -55,7 +55,7 @@ var operands = map[string]int{
 	"flood-input": ofUser | ofRoom | withData, "flood-request": ofUser | ofRoom | withData,
 	"create": ofUser | ofRoom | withData, "down": withTime, "hurry": withNothing,
 	"stream-input": ofUser | ofRoom | withData, "stream-request": ofUser | ofRoom | withData, "failover": ofRoom, "outage": ofRoom,
-	"leave": ofUser | ofRoom, "drop": ofUser | ofRoom, "back": ofUser | ofRoom,
+	"leave": ofUser | ofRoom, "drop": ofUser | ofRoom, "back": ofUser | ofRoom, "away": ofUser | ofRoom, "absence": withTime,
 	"wait": withTime, "latency": withTime, "crowd": ofRoom | withSize, "checkpoint": ofRoom, "crash": ofRoom, "restart": ofRoom,
 }
 

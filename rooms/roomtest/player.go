@@ -23,7 +23,8 @@ type Player struct {
 	conn      *gateway // nil if not connected
 	asking    bool     // waiting to be attached
 	following bool     // in transit from another room
-	leaving   bool     // Leave was called
+	leaving   bool     // Leave or StepAway was called
+	stepsAway bool     // the latter
 	retries   int      // counts scheduled reconnects; only the last one is made
 	gen       wire.Generation
 	at        wire.Position
@@ -49,7 +50,8 @@ type Player struct {
 
 // Join adds a player with the given user name. data is its join data:
 // a []byte or string as is, nil as no data, and any other value as JSON.
-// The test fails if the room rejects the player.
+// The test fails if the room rejects the player. In a kind with [rooms.Kind.UserSeats],
+// a user who has a seat returns to it, and her previous Player ends with "replaced".
 func (rt *Room) Join(user string, data any) *Player {
 	rt.t.Helper()
 	p, err := rt.TryJoin(user, data)
@@ -73,7 +75,7 @@ func (rt *Room) TryJoin(user string, data any) (*Player, error) {
 func (rt *Room) TryJoinWith(user string, data, claims any) (*Player, error) {
 	rt.t.Helper()
 	p := rt.newPlayer(user, data, claims)
-	p.attach(peer.WhyJoin)
+	p.join()
 	rt.endEvent()
 	if p.err == nil {
 		return p, nil
@@ -155,6 +157,14 @@ func (p *Player) Leave() {
 	p.rt.t.Helper()
 	p.leaving = true
 	p.send(nil)
+}
+
+// StepAway is like [Player.Leave], except that a seat which belongs to the user stays
+// hers; see [rooms.Kind.UserSeats]. She returns to it with a new join.
+func (p *Player) StepAway() {
+	p.rt.t.Helper()
+	p.stepsAway = true
+	p.Leave()
 }
 
 func (p *Player) send(b []byte) {
@@ -248,7 +258,7 @@ func (p *Player) ID() rooms.MemberID { return rooms.MemberID(p.id) }
 func (p *Player) Member() rooms.Member { return p.rt.actor.API().Member(p.ID()) }
 
 // Ended returns how the membership ended ("left", "led", "kicked",
-// "grace_over", "room_closed" or "ended") and the reason. code is "" while the
+// "replaced", "grace_over", "room_closed" or "ended") and the reason. code is "" while the
 // player is a member. A disconnected player learns of the end only when it
 // reconnects.
 func (p *Player) Ended() (code, reason string) {

@@ -5,7 +5,9 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/base/peer"
+	"github.com/limpet-games/limpet/internal/base/reason"
 	"github.com/limpet-games/limpet/rooms/internal/actor/backlog"
+	"github.com/limpet-games/limpet/rooms/internal/actor/member"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -14,16 +16,48 @@ import (
 // gateway returns the gateway that p uses.
 func (p *Player) gateway() *gateway { return p.rt.gateways[int(p.id)%len(p.rt.gateways)] }
 
+// join attaches a new player. If its user has a seat, it takes that, as a gateway does.
+func (p *Player) join() {
+	m := p.rt.actor.Roster().SeatOf(p.user)
+	if m == nil {
+		p.attach(peer.WhyJoin)
+		return
+	}
+	offered := func() bool {
+		a := p.request(peer.WhyJoin)
+		return p.rt.actor.OfferSeat(p.rt.w.now, member.Discard{}, &a) == reason.HeldSeat
+	}
+	if !offered() { // the seat's last change is not saved yet
+		p.rt.Checkpoint()
+		if !offered() {
+			p.attach(peer.WhyJoin)
+			return
+		}
+	}
+	p.id = m.WireID
+	a := p.request(peer.WhyJoin)
+	a.Seat = peer.SeatExisting | peer.SeatTake
+	p.attachWith(a)
+}
+
 func (p *Player) attach(why peer.Why) {
 	p.rt.load()
-	p.conn, p.asking, p.err = p.gateway(), true, nil
+	p.attachWith(p.request(why))
+}
+
+func (p *Player) request(why peer.Why) peer.Attach {
 	a := peer.Attach{
-		Handle: p.conn.handle, Member: p.id, Generation: p.gen, Instance: p.instance, Why: why,
+		Handle: p.gateway().handle, Member: p.id, Generation: p.gen, Instance: p.instance, Why: why,
 		At: p.at, Room: p.rt.id(), User: p.user, Data: p.data, Claims: p.claims, Sent: peer.MarkInput(p.sent),
 	}
 	if why != peer.WhyJoin {
 		a.Incarnation = p.rt.incarnation
 	}
+	return a
+}
+
+func (p *Player) attachWith(a peer.Attach) {
+	p.conn, p.asking, p.err = p.gateway(), true, nil
 	p.rt.actor.Attach(p.rt.w.now, p.conn, a)
 	if p.lag.rtt != 0 {
 		p.rt.actor.SetRTT(p.rt.w.now, p.id, p.lag.rtt)
@@ -173,6 +207,8 @@ func (p *Player) transmit(n wire.Input, b []byte) {
 	p.rt.t.Helper()
 	in := backlog.Input{Port: p.conn, Who: p.who(), N: n, View: p.lag.views[n], Payload: b}
 	switch {
+	case b == nil && p.stepsAway:
+		in.Kind = backlog.StepAway
 	case b == nil:
 		in.Kind = backlog.Leave
 	case p.requests[n]:

@@ -118,6 +118,7 @@ const commands = {
     }
   },
   request({ id, room, data, view }) { settle(id, rooms.get(room).request(data, { viewTime: view }), (answer) => ({ data: answer.text })); },
+  stepAway({ id, room }) { settle(id, rooms.get(room).stepAway(), () => ({})); },
   leave({ id, room }) { settle(id, rooms.get(room).leave(), () => ({})); },
   list({ id, kind, most, after, filter }) { settle(id, client.rooms(kind, { most, after, filter }), (page) => ({ rooms: roomsOf(page), next: page.next })); },
   watch({ id, kind, most, after, filter }) {

@@ -60,7 +60,7 @@ var (
 	// Scripts give these fields in hexadecimal, and other bytes as text.
 	inHex = map[string]bool{"body": true, "instance": true, "id": true, "input": true, "list": true}
 	// A client may end a frame before these fields.
-	optional = map[string]bool{"guest": true, "state_epoch": true, "version": true, "id": true, "flags": true}
+	optional = map[string]bool{"guest": true, "state_epoch": true, "version": true, "id": true, "flags": true, "gives_up": true}
 )
 
 func number(v any) uint64 {

@@ -188,6 +188,8 @@ func (d *goDriver) do(c object, cl *client.Client, room *client.Room) error {
 			answer, err := room.RequestAt(ctx, view, data)
 			d.report(object{"result": c["id"], "data": string(answer), "code": codeOf(err)})
 		}()
+	case "stepAway":
+		go func() { d.report(object{"result": c["id"], "code": codeOf(room.StepAway(ctx))}) }()
 	case "leave":
 		go func() { d.report(object{"result": c["id"], "code": codeOf(room.Leave(ctx))}) }()
 	case "list":

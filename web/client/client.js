@@ -227,7 +227,7 @@ export class Client extends Emitter {
     if (this.state !== 'open' || this.#rooms.size === 0) return;
     await new Promise((resolve) => {
       const cancel = deadline(this.env, LEAVE_MS, () => resolve(null));
-      Promise.all([...this.#rooms].map((room) => room.leave())).then(cancel).then(resolve);
+      Promise.all([...this.#rooms].map((room) => room.stepAway())).then(cancel).then(resolve);
     });
   }
 

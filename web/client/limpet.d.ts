@@ -352,6 +352,8 @@ export interface Room<K extends string = string> {
   request(data: Request<K> | RequestAsShared<K>, options?: RequestOptions): Promise<Payload<any>>;
   /** Ends the membership. Resolves when the room has confirmed it. */
   leave(): Promise<unknown>;
+  /** Like `leave`, except that in a kind with `UserSeats` the user keeps her seat, and returns to it with her next join. */
+  stepAway(): Promise<unknown>;
   /** Saves what a reload needs now. The client also saves it automatically. */
   save(): void;
   /**

@@ -116,8 +116,8 @@ class Membership {
       room.on('led', () => show());
       room.on('left', ({ code, text }) => show(new LimpetError(code, text)));
       show();
-      signal.addEventListener('abort', () => room.leave());
-      if (signal.aborted) room.leave();
+      signal.addEventListener('abort', () => room.stepAway());
+      if (signal.aborted) room.stepAway();
     } catch (err) {
       this.#show({ state: 'refused', room: null, error: toLimpetError(err), rejoin: this.#rejoin });
     }

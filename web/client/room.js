@@ -82,6 +82,7 @@ export class Room extends View {
     this._compared = { fields: null, found: '' }; // by the last _compareTypes
     this._next = null; // the destination of a transfer, until its state arrives
     this._requested = { kind, name, _data: this._data }; // the join's arguments, in case a saved membership has ended
+    this._givesUp = false; // its leave also ends a seat that belongs to the user
     if (saved) this._restore(saved);
   }
 
@@ -142,13 +143,19 @@ export class Room extends View {
   }
 
   /** Ends the membership; resolves when the room has confirmed it. */
-  leave() {
+  leave() { return this._leave(true); }
+
+  /** Like leave, except that a seat which belongs to the user stays hers. The client itself leaves only in this way. */
+  stepAway() { return this._leave(false); }
+
+  _leave(givesUp) {
     if (this.state === 'left') return Promise.resolve();
     if (this._sharers > 1) { // another join received the same room in this turn, and keeps it
       this._sharers -= 1;
       return Promise.resolve();
     }
     if (!this._leaving) {
+      this._givesUp ||= givesUp;
       this._leaving = new Promise((resolve) => { this.once('left', resolve); });
       this._memo?.clear();
       if (this._token) { this._inputs.pushLeave(this._link.env.now()); this._pump(); } else this._end(300, '');
@@ -193,7 +200,7 @@ export class Room extends View {
   // Ends a membership whose joins were all canceled. A request in flight is left to complete, because another join may
   // use its response.
   _abandon() {
-    if (this.member !== 0 && !this._begun && this._joins.size === 0) this.leave();
+    if (this.member !== 0 && !this._begun && this._joins.size === 0) this.stepAway();
     if (this.state !== 'joining' || this._joins.size > 0 || this._ref !== 0) return false;
     this._stopTimers();
     this.state = 'left';
@@ -224,6 +231,7 @@ export class Room extends View {
     this.name = saved.name;
     if (saved.at) this._at = saved.at;
     if (this._choice) this._choice = { ...this._choice, settings: this._choice.settings ?? saved.choice?.settings };
+    this._givesUp = Boolean(saved.leaving && saved.givesUp);
     this._inherit(saved);
   }
 
@@ -367,7 +375,7 @@ export class Room extends View {
     this._holding = null;
     this._hold();
     this._sharers = this._joins.resolve(this);
-    if (this._sharers === 0) this.leave();
+    if (this._sharers === 0) this.stepAway();
   }
 
   // Rejects responses from an earlier epoch, or from another incarnation of the room.
@@ -488,7 +496,7 @@ export class Room extends View {
     const { kind, name } = this._next ?? this;
     this._memo.save({
       token: this._token, data: this._data, name: this.name, room: `${kind}/${name}`, at,
-      choice: this._choice, transferred: this._isTransferred, leftovers, leaving,
+      choice: this._choice, transferred: this._isTransferred, leftovers, leaving, givesUp: this._givesUp || undefined,
     });
   }
 
@@ -594,7 +602,7 @@ export class Room extends View {
     if (skip) return encode.skip({ handle, from: skip[0], to: skip[1] });
     const { n, payload, leave, request, view } = input;
     const timed = (frame) => (view ? encode.timed({ view, input: frame }) : frame);
-    if (leave) return encode.leave({ handle, n });
+    if (leave) return encode.leave({ handle, n, givesUp: this._givesUp });
     if (!request) return timed(encode.input({ handle, n, payload }));
     return timed(encode.request({ handle, n, answered: this._inputs.requests.answered(n), payload }));
   }

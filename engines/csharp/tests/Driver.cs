@@ -93,6 +93,7 @@ sealed class Driver
                 catch (LimpetException e) { Report(("returned", true), ("code", (int)e.Code)); }
                 break;
             case "request": Settle(c["id"], async () => new (string, object)[] { ("data", (await room.Request(Text("data"), Number("view"))).Text) }); break;
+            case "stepAway": Settle(c["id"], async () => { await room.StepAway(); return new (string, object)[0]; }); break;
             case "leave": Settle(c["id"], async () => { await room.Leave(); return new (string, object)[0]; }); break;
             case "list":
                 Settle(c["id"], async () =>

@@ -106,6 +106,9 @@ func execute(c: Dictionary) -> void:
 		"request":
 			var response := await room.request(data, c.get("view", 0))
 			settle(c, response.error, {data = response.text})
+		"stepAway":
+			await room.step_away()
+			settle(c, null)
 		"leave":
 			await room.leave()
 			settle(c, null)

@@ -26,7 +26,7 @@ const (
 	KindAttach  Kind = 0x40 // see Attach
 	KindInput   Kind = 0x41 // u32 handle | u64 member | u32 generation | u64 n | rest payload
 	KindSkip    Kind = 0x42 // u32 handle | u64 member | u32 generation | u64 from | u64 to
-	KindLeave   Kind = 0x43 // u32 handle | u64 member | u32 generation | u64 n
+	KindLeave   Kind = 0x43 // u32 handle | u64 member | u32 generation | u64 n [| u8 gives up]
 	KindDetach  Kind = 0x44 // u32 handle | u64 member | u32 generation [| u8 displaced]: the member disconnected
 	KindRelease Kind = 0x45 // u32 handle
 	KindBehind  Kind = 0x46 // u32 handle | u64 member | u32 generation | u64 state epoch | u64 version: see AppendBehind
@@ -316,6 +316,17 @@ func DecodeLeave(p []byte) (w Who, n wire.Input, err error) {
 	w = readWho(&r)
 	n = wire.Input(r.U64("n"))
 	return w, n, named(&r, "leave")
+}
+
+// AppendGivesUp adds wire.Leave.GivesUp to a body of KindLeave.
+func AppendGivesUp(leave []byte) []byte { return append(leave, 1) }
+
+// GivesUpSeat reports whether AppendGivesUp has added to a body of KindLeave.
+func GivesUpSeat(leave []byte) bool {
+	r := wire.NewReader(leave)
+	readWho(&r)
+	r.U64("n")
+	return r.Len() > 0 && r.U8("gives up") == 1
 }
 
 // AppendDetach encodes a body of KindDetach.

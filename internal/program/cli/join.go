@@ -253,7 +253,7 @@ func (j *joiner) finish(ctx context.Context, r *client.Room) error {
 	}
 	leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), hurry)
 	defer cancel()
-	if err := r.Leave(leaving); err != nil {
+	if err := r.StepAway(leaving); err != nil {
 		return fmt.Errorf("%w: the seat stays reserved for the kind's grace period", err)
 	}
 	if led {

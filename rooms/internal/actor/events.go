@@ -111,7 +111,7 @@ func (r *Room) Expire(now time.Time) { r.AdminClose(now, "the room has expired")
 
 // AdminStop ends a lasting room's run on behalf of an operator. The next member starts another.
 func (r *Room) AdminStop(now time.Time) (commit.Promise, *wire.Error) {
-	if r.members.Len() > 0 {
+	if r.members.Active() > 0 {
 		return commit.Promise{}, wire.Refuse(wire.CodeBadRequest, "the room has members: kick them first, or close it")
 	}
 	if r.beginEvent(now) {

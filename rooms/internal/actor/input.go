@@ -39,6 +39,8 @@ func (r *Room) handleInput(now time.Time, in *backlog.Input) {
 		r.Skip(now, in.Port, in.Who, in.N, in.To)
 	case backlog.Leave:
 		r.Leave(now, in.Port, in.Who, in.N)
+	case backlog.StepAway:
+		r.StepAway(now, in.Port, in.Who, in.N)
 	}
 	if r.lag != nil {
 		r.lag.Claim(0)

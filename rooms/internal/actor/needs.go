@@ -36,7 +36,7 @@ type Needs struct {
 
 // Needs returns what the room and all its parts require. Times are room times.
 func (r *Room) Needs() Needs {
-	n := part.Needs{Flags: part.InUse.When(r.members.Len() > 0)}
+	n := part.Needs{Flags: part.InUse.When(r.members.Active() > 0)}
 	r.eachPart(nil, func(p part.Part) { n.Add(p.Needs()) })
 	// Only a running instance ends a closed room, and nobody may ask for it again.
 	if r.env.Closed() && (n.Has(part.Open|part.Lingers) || r.ending.Encoded()) {

@@ -17,6 +17,7 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/actor/seating"
 	"github.com/limpet-games/limpet/rooms/internal/actor/timer"
 	"github.com/limpet-games/limpet/rooms/internal/actor/travel"
+	"github.com/limpet-games/limpet/rooms/internal/actor/userseat"
 )
 
 // rareParts has the parts that most rooms never use, so that they take no space in those. Each is nil until the room needs it.
@@ -24,6 +25,7 @@ type rareParts struct {
 	spectating *spectating
 	travel     *travel.Part
 	admitting  *admitting
+	seats      *userseat.Part
 }
 
 // noRareParts is shared by all rooms that have none. It is never written; see ownRare.
@@ -57,6 +59,9 @@ func (r *Room) eachPart(b *checkpoint.Body, f func(part.Part)) {
 	}
 	if r.rare.spectating != nil {
 		f(r.rare.spectating)
+	}
+	if r.rare.seats != nil {
+		f(r.rare.seats)
 	}
 	if r.lag != nil {
 		f(r.lag)
@@ -113,6 +118,9 @@ func (r *Room) openParts(cfg *Config) (err error) {
 	r.commands = command.New(e, &r.calls, &r.ending, &r.lifetime)
 	r.responses = request.New(e, members)
 
+	if e.Kind.UserSeats {
+		r.ownRare().seats = userseat.New(e, members)
+	}
 	if e.Kind.MaxRewind > 0 {
 		r.lag = lag.New(e, members)
 	}

@@ -152,7 +152,7 @@ func (g *gatewayLink) receive(kind peer.Kind, body []byte) error {
 		ev.eventData = &eventData{}
 		ev.who, ev.n, ev.to, err = peer.DecodeSkip(body)
 	case peer.KindLeave:
-		ev.kind = evLeave
+		ev.kind, ev.givesUp = evLeave, peer.GivesUpSeat(body)
 		ev.who, ev.n, err = peer.DecodeLeave(body)
 	case peer.KindDetach:
 		ev.kind, ev.displaced, ev.silent = evDetach, peer.IsDisplaced(body), peer.IsSilent(body)

@@ -377,7 +377,7 @@ func (r *room) checkpointOrEnd(now time.Time) error {
 	}
 	r.save.Checkpoint(now)
 	r.reserved.Expire(now)
-	if r.idle.FirstJoin(r.actor.Roster().Len()) {
+	if r.idle.FirstJoin(r.actor.Roster().Active()) {
 		r.host.reminders.background.joined(r)
 	}
 	r.noteEmpty(now, ended)

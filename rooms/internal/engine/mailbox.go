@@ -18,6 +18,7 @@ type event struct {
 	timed      bool // a view time precedes the payload
 	displaced  bool // of a detach: see peer.IsDisplaced
 	silent     bool // of a detach: see peer.IsSilent
+	givesUp    bool // of a leave: see peer.GivesUpSeat
 	port       *port
 	who        peer.Who
 	n          wire.Input // number of an input or leave; start of a skip; nonce of an echo
@@ -53,7 +54,10 @@ func (ev *event) input(payload []byte) backlog.Input {
 	case evSkip:
 		in.Kind, in.To = backlog.Skip, ev.to
 	case evLeave:
-		in.Kind = backlog.Leave
+		in.Kind = backlog.StepAway
+		if ev.givesUp {
+			in.Kind = backlog.Leave
+		}
 	}
 	return in
 }

@@ -18,7 +18,7 @@ func (r *room) forReminder() reminder.Instance {
 // remind writes, postpones or deletes the reminder, depending on the room's work and alarms.
 func (r *room) remind(now time.Time) {
 	if r.durable() && !r.Closes() {
-		lingers := r.messages != nil && r.actor.Commit().Journaling() && r.actor.Roster().Len() > 0
+		lingers := r.messages != nil && r.actor.Commit().Journaling() && r.actor.Roster().Active() > 0
 		r.reminded.Update(r.forReminder(), r.began, now, lingers, r.box)
 	}
 }

@@ -18,8 +18,8 @@ import (
 
 // offerSeat reports whether the room has responded to a join because its user has a seat.
 func (r *room) offerSeat(now time.Time, p *port, a *peer.Attach) bool {
-	// The index saves a new player's join from visiting all members.
-	if !a.Seat.Has(peer.SeatReclaim) || !slices.Contains(r.host.table.names.of(a.User), r) {
+	seeks := a.Seat.Has(peer.SeatReclaim) || r.kind.UserSeats && a.Why == peer.WhyJoin && !peer.IsSpectator(a.Member)
+	if !seeks || !slices.Contains(r.host.table.names.of(a.User), r) { // the index saves a new player from visiting all members
 		return false
 	}
 	response := r.actor.OfferSeat(now, p, a)

@@ -40,7 +40,8 @@ func (r *room) publish() {
 	r.host.cfg.hooks.AfterStep(Loop{Instance{r}})
 	if r.members.IsBehind(r.actor.Roster().Changes()) {
 		h := r.host
-		r.members.Publish(r.actor, roster.Recorder{History: h.cfg.History, Log: &h.log, Room: r.id, Epoch: r.claim.Epoch, Grace: r.kind.Grace})
+		r.members.Publish(r.actor, roster.Recorder{History: h.cfg.History, Log: &h.log, Room: r.id, Epoch: r.claim.Epoch, Grace: r.kind.Grace,
+			UserSeats: r.kind.UserSeats})
 	}
 	listing, connected := r.actor.Listing(), int32(r.actor.Roster().Connected())
 	s := &r.status

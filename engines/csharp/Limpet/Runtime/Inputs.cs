@@ -12,6 +12,9 @@ namespace Limpet
         public byte[] Payload = Array.Empty<byte>();
         public string Latest;
 
+        /// <summary>Whether a leave also ends a seat that belongs to the user.</summary>
+        public bool GivesUp;
+
         /// <summary>When the game sent it, on the client's clock.</summary>
         public double At;
 
@@ -150,6 +153,7 @@ namespace Limpet
             var frame = input.View > 0 ? new FrameWriter(FrameType.Timed).U64(input.View).U8((int)input.Type) : new FrameWriter(input.Type);
             frame.U32(handle).U64(input.N);
             if (input.Type == FrameType.Request) frame.U64(Math.Min(input.N, unanswered.Count > 0 ? unanswered[0].N : input.N) - 1);
+            if (input.Type == FrameType.Leave) frame.U8(input.GivesUp ? 1 : 0);
             return frame.Rest(input.Payload).ToArray();
         }
 

@@ -31,7 +31,7 @@ namespace Limpet
         double waited, unacked, retryAt, pausedUntil, expectedAt, resyncedAt = double.NegativeInfinity, throttledAt = double.NegativeInfinity;
         double stateBeganAt; // when the first fragment of the last state arrived
         int failures, joinFlags;
-        bool owed, acked, dropped, leaving, resyncing;
+        bool owed, acked, dropped, leaving, givesUp, resyncing;
         bool reconnecting, roomPaused; // until the next joined or attached
 
         public Membership(LimpetClient client, Room room, string kind, string name, JoinOptions options, byte[] settings)
@@ -101,13 +101,16 @@ namespace Limpet
 
         public bool IsLeaving => leaving && Ended == null;
 
-        public void Leave()
+        /// <param name="givesUpSeat">Whether a seat that belongs to the user ends too.</param>
+        public void Leave(bool givesUpSeat = false)
         {
             if (leaving || Ended != null) return;
-            leaving = true;
-            Inputs.Add(new BufferedInput { Type = FrameType.Leave, At = client.Clock() });
+            (leaving, givesUp) = (true, givesUpSeat);
+            AddLeave();
             client.Flush();
         }
+
+        void AddLeave() => Inputs.Add(new BufferedInput { Type = FrameType.Leave, At = client.Clock(), GivesUp = givesUp });
 
         public byte[] NextInput() => Handle == 0 || client.Clock() < pausedUntil ? null : Inputs.Take(Handle);
 
@@ -296,7 +299,7 @@ namespace Limpet
             Release();
             Inputs.Settle(1, long.MaxValue, null, Transferred());
             Inputs = new Inputs(client.Options, client.Events);
-            if (leaving) Inputs.Add(new BufferedInput { Type = FrameType.Leave, At = client.Clock() });
+            if (leaving) AddLeave();
             (token, kind, name, InTransit) = (f.Token.ToArray(), f.Kind, f.Name, true);
             Ref = Handle = epoch = incarnation = positionEpoch = delivered = received = 0;
             retryAt = 0;

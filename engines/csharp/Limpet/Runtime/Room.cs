@@ -159,6 +159,13 @@ namespace Limpet
         /// <summary>Ends the membership after all earlier inputs. The task completes when it has ended, for any reason.</summary>
         public Task Leave()
         {
+            Membership.Leave(givesUpSeat: true);
+            return left.Task;
+        }
+
+        /// <summary>Like <see cref="Leave"/>, except that in a kind with UserSeats the user keeps her seat.</summary>
+        public Task StepAway()
+        {
             Membership.Leave();
             return left.Task;
         }

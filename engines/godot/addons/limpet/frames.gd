@@ -27,7 +27,7 @@ static var _layouts := {
 	Type.RESUME: {ref = U32, token = BYTES16, epoch = U64, seq = U64, data = BYTES16},
 	Type.INPUT: {handle = U32, n = U64, payload = REST},
 	Type.SKIP: {handle = U32, from = U64, to = U64},
-	Type.LEAVE: {handle = U32, n = U64},
+	Type.LEAVE: {handle = U32, n = U64, gives_up = U8},
 	Type.PING: {echo = U64},
 	Type.FIND: {ref = U32, kind = STR8, filter = BYTES16, data = BYTES16},
 	Type.BROWSE: {ref = U32, watch = U8, most = U16, kind = STR8, after = STR8, filter = BYTES16},

@@ -17,6 +17,7 @@ class Entry:
 	var view: int
 	var payload := PackedByteArray()
 	var latest: String
+	var gives_up: bool # of a leave
 	var at: float # when the game sent it, on the client's clock
 
 	func _init(p_type: int, p_at: float = 0.0) -> void:
@@ -159,7 +160,9 @@ func _keeps_replaced(n: int, offline: bool) -> bool:
 
 func _encode(handle: int, input: Entry) -> PackedByteArray:
 	var answered := mini(input.n, _unanswered[0].n if _unanswered else input.n) - 1
-	var frame := Frames.encode(input.type, {handle = handle, n = input.n, answered = answered, payload = input.payload})
+	var frame := Frames.encode(input.type, {
+		handle = handle, n = input.n, answered = answered, payload = input.payload, gives_up = int(input.gives_up),
+	})
 	return Frames.encode(Frames.Type.TIMED, {view = input.view, input = frame}) if input.view > 0 else frame
 
 

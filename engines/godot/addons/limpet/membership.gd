@@ -64,6 +64,7 @@ var _dropped := false
 var _reconnecting := false # until the next joined
 var _room_paused := false
 var _leaving := false
+var _gives_up := false # the leave also ends a seat that belongs to the user
 var _resyncing := false
 var _in_transit := false # the game still sees the previous room
 
@@ -139,9 +140,10 @@ func send(input: Inputs.Entry) -> LimpetError:
 	return null
 
 
-func leave() -> void:
+func leave(gives_up := false) -> void:
 	if not _leaving and not ended:
 		_leaving = true
+		_gives_up = gives_up
 		_add_leave()
 		_client._flush()
 
@@ -368,7 +370,9 @@ func _attach(frame: Dictionary) -> void:
 
 func _add_leave() -> void:
 	var now: float = _client._clock.call()
-	inputs.add(Inputs.Entry.new(Frames.Type.LEAVE, now))
+	var entry := Inputs.Entry.new(Frames.Type.LEAVE, now)
+	entry.gives_up = _gives_up
+	inputs.add(entry)
 
 
 func _report_ages() -> void:

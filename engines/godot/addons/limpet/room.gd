@@ -160,6 +160,13 @@ func request(input: Variant, view: int = 0) -> LimpetMessage:
 ## Ends the membership after all earlier inputs, and returns when it has ended, for any reason.
 func leave() -> void:
 	if not error:
+		_membership.leave(true)
+		await left
+
+
+## Like [method leave], except that in a kind with UserSeats the user keeps her seat.
+func step_away() -> void:
+	if not error:
 		_membership.leave()
 		await left
 

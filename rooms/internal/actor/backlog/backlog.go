@@ -42,6 +42,7 @@ const (
 	Request
 	Skip
 	Leave
+	StepAway
 )
 
 // Input is a numbered frame from a member's connection.

@@ -35,7 +35,7 @@ const (
 	LatestFormat = AwayFormat // the highest that this build reads
 )
 
-// Body is the body of a checkpoint, encoded as CBOR. The embedded transfer.Saved has further keys. Those from 150 on are unused.
+// Body is the body of a checkpoint, encoded as CBOR. The embedded transfer.Saved has further keys. Those from 190 on are unused.
 type Body struct {
 	Format   int               `cbor:"0,keyasint"`
 	Epoch    wire.Epoch        `cbor:"1,keyasint"`
@@ -74,6 +74,8 @@ type Body struct {
 	Joins     []byte           `cbor:"137,keyasint,omitempty"` // see member.Roster.Save
 
 	PastUsers []PastUser `cbor:"133,keyasint,omitempty"`
+
+	Seated uint64 `cbor:"150,keyasint,omitempty"` // see package userseat
 
 	RTTs []RTT `cbor:"80,keyasint,omitempty"`
 

@@ -70,6 +70,7 @@ const (
 	Pulse   Kind = 57 // the room was running
 	Resume  Kind = 58 // u64 age: Start was called in a new instance; the flag is set after a migration
 	Sent    Kind = 60 // u64 member | u64 n | u64 time: when the input that follows was sent
+	Release Kind = 61 // u64 member: a seat that belongs to a user has lost its holder
 
 	// Tick is never stored. A trace receives it for each tick.
 	Tick Kind = 0
@@ -89,6 +90,7 @@ var entryNames = [...]string{
 	Pulse:    "pulse",
 	Resume:   "resume",
 	Sent:     "time of an input",
+	Release:  "release of a seat",
 }
 
 // String returns the kind's name.
@@ -390,6 +392,17 @@ func (e *Entry) readMember(r *wire.Reader) {
 			e.Flag = r.U8("passed over") == 1
 		}
 	}
+}
+
+// ReleaseOf returns the Release of a member.
+func ReleaseOf(id wire.MemberID) Entry {
+	return Entry{Kind: Release, Data: binary.BigEndian.AppendUint64(nil, uint64(id))}
+}
+
+// Released returns the member of a Release.
+func (e *Entry) Released() wire.MemberID {
+	r := wire.NewReader(e.Data)
+	return wire.MemberID(r.U64("member"))
 }
 
 // Optional reports whether builds that do not know an entry of this kind ignore it.

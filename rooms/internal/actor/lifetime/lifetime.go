@@ -157,7 +157,7 @@ func (p *Part) until() deadline.Instant {
 	switch {
 	case p.env.Closed():
 		return over
-	case p.members.Len() > 0:
+	case p.members.Active() > 0:
 		return always
 	case p.runsUntil <= deadline.InstantOf(p.env.Clock.Wall):
 		return over

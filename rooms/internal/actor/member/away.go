@@ -2,8 +2,8 @@ package member
 
 import "time"
 
-// awayList holds the disconnected members in the order in which they
-// disconnected. All have the same grace period, so the first one expires first.
+// awayList holds the disconnected members: first those whose seats expire, and then the lasting ones, each in the order in
+// which they disconnected. All have the same grace period, so the first one expires first.
 type awayList struct {
 	first, last *absence
 	of          map[*Member]*absence // nil while the list is empty
@@ -13,17 +13,32 @@ type awayList struct {
 type absence struct {
 	member     *Member
 	since      time.Time
+	lasts      bool // the seat belongs to the member's user
 	prev, next *absence
 }
 
-func (l *awayList) add(m *Member, since time.Time) {
-	a := &absence{member: m, since: since, prev: l.last}
-	if l.last == nil {
-		l.first, l.of = a, map[*Member]*absence{}
-	} else {
-		l.last.next = a
+func (l *awayList) add(m *Member, since time.Time, lasts bool) {
+	a := &absence{member: m, since: since, lasts: lasts, prev: l.last}
+	if !lasts && l.last != nil && l.last.lasts {
+		for a.next = l.first; !a.next.lasts; {
+			a.next = a.next.next
+		}
+		a.prev = a.next.prev
 	}
-	l.last, l.of[m] = a, a
+	if l.of == nil {
+		l.of = map[*Member]*absence{}
+	}
+	l.of[m] = a
+	if a.prev == nil {
+		l.first = a
+	} else {
+		a.prev.next = a
+	}
+	if a.next == nil {
+		l.last = a
+	} else {
+		a.next.prev = a
+	}
 }
 
 func (l *awayList) remove(m *Member) {
@@ -46,11 +61,14 @@ func (l *awayList) remove(m *Member) {
 	}
 }
 
+// expires reports whether any of the seats will.
+func (l *awayList) expires() bool { return l.first != nil && !l.first.lasts }
+
 func (l *awayList) has(m *Member) bool { return l.of[m] != nil }
 
 // SetAway starts the grace period of m, which must not be bound.
 func (r *Roster) SetAway(m *Member) {
-	r.away.add(m, r.env.Clock.Now)
+	r.setAwaySince(m, r.env.Clock.Now)
 	r.changes++
 	r.env.Share.Invalidate()
 }
@@ -74,7 +92,7 @@ func (r *Roster) LastAway() time.Time {
 
 // GraceEnds returns when the first grace period ends, or zero.
 func (r *Roster) GraceEnds() time.Time {
-	if r.away.first == nil {
+	if !r.away.expires() {
 		return time.Time{}
 	}
 	return r.away.first.since.Add(r.env.Kind.Grace)
@@ -83,7 +101,7 @@ func (r *Roster) GraceEnds() time.Time {
 // Expired returns a member whose grace period is over, or nil. It extends those of members that a transfer still concerns.
 func (r *Roster) Expired() *Member {
 	now := r.env.Clock.Now
-	for r.away.first != nil && !r.GraceEnds().After(now) {
+	for r.away.expires() && !r.GraceEnds().After(now) {
 		m := r.away.first.member
 		if !r.Transit.In.Awaits(now, m.WireID) && !m.InTransit() {
 			return m
@@ -102,8 +120,19 @@ func (r *Roster) ExtendGrace(m *Member) {
 }
 
 func (r *Roster) setAwaySince(m *Member, since time.Time) {
+	r.endAbsence(m)
+	lasts := r.OwnsSeat(m)
+	if lasts {
+		r.lasting++
+	}
+	r.away.add(m, since, lasts)
+}
+
+func (r *Roster) endAbsence(m *Member) {
+	if a := r.away.of[m]; a != nil && a.lasts {
+		r.lasting--
+	}
 	r.away.remove(m)
-	r.away.add(m, since)
 }
 
 // MoveGraces replaces the start of each grace period with the result of f, which must keep their order.

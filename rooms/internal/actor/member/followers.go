@@ -26,7 +26,7 @@ func (m *Member) IsFollower() bool { return m.port != nil && m.port.discards() }
 // MakeFollower ends m's connection or its grace period.
 func (r *Roster) MakeFollower(m *Member) {
 	m.Unbind()
-	r.away.remove(m)
+	r.endAbsence(m)
 	m.Bind(Discard{})
 	r.changes++
 }

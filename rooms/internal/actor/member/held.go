@@ -39,6 +39,11 @@ func (o *Output) HoldsLeave() bool {
 	return slices.ContainsFunc(o.held, func(h heldRemoval) bool { return h.code == wire.CodeLeft })
 }
 
+// HoldsRemovalOf reports whether one of them is for the given member, whose port sends it nothing meanwhile.
+func (o *Output) HoldsRemovalOf(id wire.MemberID) bool {
+	return slices.ContainsFunc(o.held, func(h heldRemoval) bool { return h.who.Member == id })
+}
+
 // SendRemoval notifies m's connection, if it has one, of its removal, once after is durable.
 func (o *Output) SendRemoval(m *Member, code wire.Code, text string, after commit.Promise) {
 	switch {

@@ -84,12 +84,16 @@ func (r *Roster) unpackMembers(b *checkpoint.Migration) {
 		if m == nil || !r.away.has(m) {
 			continue
 		}
-		r.setAwaySince(m, r.env.Clock.Now.Add(-min(time.Duration(max(a.For, 0)), r.env.Kind.Grace)))
+		awayFor := time.Duration(max(a.For, 0))
+		if !r.OwnsSeat(m) {
+			awayFor = min(awayFor, r.env.Kind.Grace)
+		}
+		r.setAwaySince(m, r.env.Clock.Now.Add(-awayFor))
 		dropped[m] = true
 	}
 	for _, m := range r.order {
 		if r.away.has(m) && !dropped[m] {
-			r.away.remove(m)
+			r.endAbsence(m)
 			m.Bind(Discard{})
 		}
 	}

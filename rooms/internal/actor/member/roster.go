@@ -25,12 +25,13 @@ type Roster struct {
 	order     []*Member // in join order; may contain removed members
 	holes     int32     // number of removed members in order
 	changes   uint32    // see Changes
+	lasting   int32     // number of members in away whose seats belong to their users
 	resized   bool      // see TakeResized
 	lagWarned bool
 	away      awayList
 	past      *past // nil until needed
 
-	tabs      map[string][]*Member   // the members of each user; nil until AllBut needs it
+	tabs      map[string][]*Member   // the members of each user; nil until needed
 	takenOver map[wire.MemberID]bool // members that a new client has taken over in this instance; nil until needed
 	named     func(string) bool      // see WatchNames; may be nil
 }
@@ -76,7 +77,7 @@ func (r *Roster) Remove(m *Member) {
 	delete(r.byID, m.WireID)
 	delete(r.takenOver, m.WireID)
 	r.Out.ForgetGap(m.WireID)
-	r.away.remove(m)
+	r.endAbsence(m)
 	m.detach()
 	m.Unbind()
 	r.noteResized()
@@ -141,7 +142,7 @@ func (r *Roster) Own(m rooms.Member) *Member {
 // Connect binds m to p, instead of its previous port if it has one.
 func (r *Roster) Connect(m *Member, p stream.Port) {
 	m.Unbind()
-	r.away.remove(m)
+	r.endAbsence(m)
 	m.Bind(p)
 	r.changes++
 	r.env.Share.Invalidate()

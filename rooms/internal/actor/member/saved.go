@@ -127,7 +127,7 @@ func (r *Roster) restoreLive(b *checkpoint.Body) error {
 		if m == nil || m.port != nil {
 			return fmt.Errorf("connected member %d: unknown, or listed twice", id)
 		}
-		r.away.remove(m)
+		r.endAbsence(m)
 		if i < len(l.Claims) && len(l.Claims[i]) > 0 {
 			m.Identity = m.Identity.withClaims(l.Claims[i])
 		}

@@ -108,7 +108,7 @@ func (p *Part) StartsPaused(from *Start) bool {
 		mattersIfEmpty := from.Presence.MarksStop && (mayHaveJoiners || p.calls.Recovers())
 		return p.members.Len() > 0 || mattersIfEmpty
 	default:
-		return p.members.Len() > 0 || p.calls.Recovers()
+		return p.members.Active() > 0 || p.calls.Recovers()
 	}
 }
 

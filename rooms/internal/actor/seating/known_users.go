@@ -36,7 +36,7 @@ func (s *Seating) rememberUser(user string) {
 // KnowsOwnerOf reports whether a room has the name of a user who is or was a member.
 func (s *Seating) KnowsOwnerOf(id wire.RoomID) bool {
 	return slices.Contains(s.pastUsers(), pastUserOf(id.Name())) ||
-		slices.ContainsFunc(s.members.Recent(), func(m *member.Member) bool { return userroom.Owns(id, m.Identity.User) })
+		slices.ContainsFunc(s.members.Recent(), func(m *member.Member) bool { return m.HasCome() && userroom.Owns(id, m.Identity.User) })
 }
 
 func (s *Seating) pastUsers() []checkpoint.PastUser {

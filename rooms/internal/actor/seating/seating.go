@@ -127,7 +127,9 @@ func (s *Seating) HintAtSpectate(err error) {
 
 // Removed notes that m is no longer a member.
 func (s *Seating) Removed(m *member.Member) {
-	s.rememberUser(m.Identity.User)
+	if m.HasCome() {
+		s.rememberUser(m.Identity.User)
+	}
 	if s.rare != nil {
 		delete(s.rare.reclaims, m.WireID)
 	}

@@ -111,12 +111,17 @@ var errNotYet = errors.New("a member is still in transit from this room")
 // checkOffer returns an error if the room cannot admit o's members.
 func (p *Part) checkOffer(o *transfer.Offer) error {
 	in := &p.transit.In
-	for _, x := range o.Members {
+	for i, x := range o.Members {
 		if p.transit.Out.InTransit(x.ID) {
 			return errNotYet
 		}
 		if p.members.Has(x.ID) {
 			return fmt.Errorf("member %d is already in the room", x.ID)
+		}
+		isUser := func(other transfer.GroupMember) bool { return other.User == x.User }
+		comesTwice := p.env.Kind.UserSeats && x.User != "" && slices.ContainsFunc(o.Members[:i], isUser)
+		if comesTwice || p.members.SeatOf(x.User) != nil {
+			return fmt.Errorf("the user of member %d has a seat in the room already", x.ID)
 		}
 		switch e := cmp.Or(p.cfg.Seating.CheckOwner(x.User), target{p}.CheckSeat(x.Seat, in.CreatedFor(o.Request))); {
 		case e == nil:

@@ -18,6 +18,8 @@ type Recorder struct {
 	Room  wire.RoomID
 	Epoch wire.Epoch
 	Grace time.Duration // for which a seat is held
+
+	UserSeats bool
 }
 
 // compare compares two member lists in join order. Gateways record the events of connected members.
@@ -28,6 +30,9 @@ func (r *Recorder) compare(room Room, before, after []member.Status, lostGateway
 			switch is := &after[0]; {
 			case !was.IsAway() && is.IsAway(), lostGateway[is.Member] != "": // the latter may still count as connected
 				why := "the seat is held for " + r.Grace.String()
+				if r.UserSeats && is.User() != "" {
+					why = "the user keeps the seat"
+				}
 				if cause := lostGateway[is.Member]; cause != "" {
 					why = cause + "; " + why
 				}

@@ -123,7 +123,7 @@ func (x *expulsion) run(now time.Time, l engine.Loop) (awaits engine.Await, _ er
 			continue
 		}
 		inTransit := a.Roster().InTransit(m.ID)
-		kept, ok := a.AdminKick(now, m.ID, reason)
+		kept, ok := a.Expel(now, m.ID, reason)
 		if inTransit {
 			x.inTransit = true
 		} else if ok {

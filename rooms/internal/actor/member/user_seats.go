@@ -1,0 +1,36 @@
+package member
+
+import "github.com/limpet-games/limpet/rooms"
+
+// SeatOf returns the member whose seat belongs to a user, or nil. She may have further members from before her room's kind had
+// UserSeats. Their seats end with their grace periods, like those of anonymous players.
+func (r *Roster) SeatOf(user string) *Member {
+	if !r.env.Kind.UserSeats {
+		return nil
+	}
+	return r.firstOf(user)
+}
+
+func (r *Roster) firstOf(user string) *Member {
+	if tabs := r.tabsOf(user); len(tabs) > 0 {
+		return tabs[0]
+	}
+	return nil
+}
+
+// OwnsSeat reports whether m's seat belongs to its user.
+func (r *Roster) OwnsSeat(m *Member) bool { return r.SeatOf(m.Identity.User) == m }
+
+// Active returns the number of members that keep the room loaded: all but the disconnected ones whose seats belong to them.
+func (r *Roster) Active() int { return len(r.byID) - int(r.lasting) }
+
+// HasCome reports whether m has joined or was transferred. Otherwise the game has seated its user, who may not exist.
+func (m *Member) HasCome() bool { return m.Gen > 0 }
+
+// MemberOf implements rooms.MemberOf.
+func (a API) MemberOf(user string) rooms.Member {
+	if m := a.roster.firstOf(user); m != nil {
+		return m
+	}
+	return nil
+}
