@@ -46,6 +46,7 @@ func allReached(r api.Reached) error {
 type userRooms struct {
 	own                 []api.UserRoom
 	deleting, exporting []string // global rooms with a route for that
+	seating             []string // kinds whose seats belong to users
 }
 
 // userRooms asks all hosts for them.
@@ -54,7 +55,7 @@ func (s *server) userRooms(ctx context.Context, user string) (all userRooms, err
 	asked := reached(hostUserRooms.atAll(ctx, s, s.hosts(), api.UserOrder{User: user}), func(one *api.Relayed[[]api.UserRoom]) {
 		for _, r := range one.V {
 			was := byName[r.Room]
-			byName[r.Room] = api.UserRoom{Room: r.Room, Own: r.Own, Deletes: r.Deletes || was.Deletes, Exports: r.Exports || was.Exports}
+			byName[r.Room] = api.UserRoom{Room: r.Room, Own: r.Own, Deletes: r.Deletes || was.Deletes, Exports: r.Exports || was.Exports, Seats: r.Seats}
 		}
 	})
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
@@ -62,6 +63,9 @@ func (s *server) userRooms(ctx context.Context, user string) (all userRooms, err
 		if r.Own {
 			all.own = append(all.own, r)
 			continue
+		}
+		if r.Seats {
+			all.seating = append(all.seating, name)
 		}
 		if r.Deletes {
 			all.deleting = append(all.deleting, name)

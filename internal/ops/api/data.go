@@ -148,7 +148,8 @@ type ScanOrder struct {
 	Field    string `json:"field,omitempty"`
 	States   bool   `json:"states,omitempty"` // return the states too
 	Mentions string `json:"mentions,omitempty"`
-	After    string `json:"after,omitempty"` // Next of the previous page
+	SeatsOf  string `json:"seats_of,omitempty"` // a user, whose member in each room of Kind is returned as Exported.Found
+	After    string `json:"after,omitempty"`    // Next of the previous page
 }
 
 // ScanPage is the result of scanning a part of the store. A room may occur in several pages.
@@ -187,6 +188,7 @@ type UserRoom struct {
 	Deletes bool   `json:"deletes"`         // it has a route for rooms.UserDeleted
 	Exports bool   `json:"exports"`         // it has a route for rooms.UserExport
 	Ranks   bool   `json:"ranks,omitempty"` // it is the main room of a leaderboard
+	Seats   bool   `json:"seats,omitempty"` // Room is the name of a kind whose seats belong to users
 }
 
 // UserData is the export of a user.
@@ -208,4 +210,7 @@ type UserDeletion struct {
 	Erased  []string `json:"erased"`            // the user's own rooms that this request has found
 	Told    []string `json:"told"`              // the global rooms that have handled rooms.UserDeleted
 	Unknown bool     `json:"unknown,omitempty"` // there was nothing to delete; see UserStatus
+
+	// Scans has the ScanPage.Next of each kind in which a host has looked for the user's seats.
+	Scans map[string]string `json:"-"`
 }

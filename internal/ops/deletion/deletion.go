@@ -66,12 +66,14 @@ type Queue struct {
 	finished map[string]time.Time // when Run first saw each finished row; owned by Run
 
 	mu      sync.Mutex
-	watched map[string]accepted // by row, this host's deletions that a rollback may still lose; guarded by mu
+	watched map[string]accepted          // by row, this host's deletions that a rollback may still lose; guarded by mu
+	scans   map[string]map[string]string // by unfinished row, the api.UserDeletion.Scans of its last attempt; guarded by mu
 }
 
 // New returns a Queue. Call Run, RunRepeats and RunWatch.
 func New(cfg Config) *Queue {
-	return &Queue{cfg: cfg, records: newRecords(cfg.Store), finished: map[string]time.Time{}, watched: map[string]accepted{}}
+	return &Queue{cfg: cfg, records: newRecords(cfg.Store), finished: map[string]time.Time{}, watched: map[string]accepted{},
+		scans: map[string]map[string]string{}}
 }
 
 // Delete records a deletion, and works on it for a few seconds. Unless it returns an error, the deletion will finish.
@@ -150,6 +152,9 @@ func (q *Queue) pending(ctx context.Context) (rows map[string]row, err error) {
 	}
 	maps.DeleteFunc(q.finished, func(name string, _ time.Time) bool { r, stored := rows[name]; return !stored || r.User != "" })
 	maps.DeleteFunc(rows, func(_ string, r row) bool { return r.User == "" })
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	maps.DeleteFunc(q.scans, func(name string, _ map[string]string) bool { return rows[name].User == "" })
 	return rows, nil
 }
 
@@ -188,13 +193,29 @@ func (q *Queue) erase(ctx context.Context, d *api.UserDeletion) error {
 	if err := q.records.add(ctx, d.User, name, 0, since); err != nil {
 		return err
 	}
-	if err := q.cfg.Erase(ctx, d); err != nil {
+	if err := q.eraseFrom(ctx, name, d); err != nil {
 		return err
 	}
 	if err := q.records.add(ctx, d.User, name, 0, q.cfg.Now()); err != nil {
 		return err
 	}
 	return q.finish(ctx, names)
+}
+
+// eraseFrom calls Erase with the progress that this host has made for a row, because a scan of a large store outlasts an attempt.
+func (q *Queue) eraseFrom(ctx context.Context, name string, d *api.UserDeletion) error {
+	d.Scans = map[string]string{}
+	q.mu.Lock()
+	maps.Copy(d.Scans, q.scans[name])
+	q.mu.Unlock()
+	err := q.cfg.Erase(ctx, d)
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.scans[name] = d.Scans
+	if err == nil {
+		delete(q.scans, name)
+	}
+	return err
 }
 
 func (q *Queue) read(ctx context.Context) (rows map[string]row, revision uint64, err error) {

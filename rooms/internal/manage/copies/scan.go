@@ -152,6 +152,10 @@ func (s *dataScan) examine(id wire.RoomID, l snapshot.LoadResult) (found api.Exp
 		ok, err = s.mentions(id, l, s.order.Mentions)
 		return found, ok, err
 	}
+	if s.order.SeatsOf != "" {
+		found.Found, err = seatOf(s.kind.Name, l, s.order.SeatsOf)
+		return found, found.Found != "", err
+	}
 	found.Version = s.kind.StateVersion
 	form := AsDocument()
 	if s.order.Where == "" && s.order.States {

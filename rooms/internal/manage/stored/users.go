@@ -26,6 +26,9 @@ func (s *Rooms) UserRooms(_ context.Context, o api.UserOrder) (all []api.UserRoo
 			r.Room = rooms.UserRoom(name, o.User)
 			all = append(all, r)
 		}
+		if k.UserSeats && !k.PerUser {
+			all = append(all, api.UserRoom{Room: name, Seats: true})
+		}
 		for _, global := range k.Names {
 			r.Room = name + "/" + global
 			all = append(all, r)
