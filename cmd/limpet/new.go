@@ -65,8 +65,8 @@ func makeGame(ctx context.Context, g starter.Game, dir string, s cli.Streams) er
 		return fmt.Errorf("%s was created, but its Go modules could not be downloaded; fix this and run \"go mod tidy\" there: %w\n%s", dir, err, report)
 	}
 	packages, windows := "", " in two windows"
-	if g.Template == "world" { // which allows one login per user
-		windows = ""
+	if g.HasOneWindowPerUser() {
+		windows = ", where a link adds a player"
 	}
 	if g.Template == "godot" {
 		windows = ", and run " + filepath.Join(dir, "godot", "project.godot") + " in Godot"

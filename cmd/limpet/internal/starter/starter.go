@@ -146,7 +146,10 @@ func (g Game) fill(name string, text []byte) ([]byte, error) {
 			return nil, err
 		}
 		text = append(text, more...)
-		fits = append(fits, " in two windows.", ". A link there adds a player.", "rules** in `game/game.go`", "rules** in `game/`", "in `game/game.go`, ", "",
+		fits = append(fits, "rules** in `game/game.go`", "rules** in `game/`", "in `game/game.go`, ", "")
+	}
+	if g.HasOneWindowPerUser() {
+		fits = append(fits, " in two windows.", ". A link there adds a player.",
 			"Two windows of one browser\nare two members of the room with one user name.", "A second window of one browser\ntakes over from the first.")
 	}
 	if g.Template == "godot" && name == "project/README.md.txt" {
@@ -162,6 +165,9 @@ func (g Game) fill(name string, text []byte) ([]byte, error) {
 	}
 	return format.Source(text) // the module's name changes the order of imports
 }
+
+// HasOneWindowPerUser reports whether a second window of a browser replaces the first.
+func (g Game) HasOneWindowPerUser() bool { return g.Template == "world" || g.Template == "turns" }
 
 // write writes a file and makes its folder.
 func write(file string, text []byte) error {

@@ -14,8 +14,9 @@ func Kind() rooms.Kind {
 		Name:       "mygame",
 		New:        func() rooms.Handler { return &game{} },
 		MaxMembers: 2,
+		UserSeats:  true,                                                                   // a player keeps her seat while she is away, even for days
+		KeepFor:    30 * 24 * time.Hour,                                                    // after which a game that nobody has opened is deleted
 		Routes:     []rooms.Route{rooms.OnJoin((*game).join), rooms.OnInput((*game).move)}, // add one for each type of input
-
 	}
 }
 
@@ -49,13 +50,14 @@ type game struct {
 func (g *game) State() any         { return &g.state }
 func (g *game) Shared() rooms.View { return &g.state }
 
-// join admits a player. To receive data from the page, such as a name, replace struct{} with a type of your own.
+// join admits a new player. To receive data from the page, such as a name, replace struct{} with a type of your own.
 func (g *game) join(r rooms.Room, m rooms.Member, _ struct{}) error {
 	g.state.Players = append(g.state.Players, Player{ID: m.ID()})
 	g.begin(r)
 	return nil
 }
 
+// Leave is called when a player gives her seat up, and not when she closes the page.
 func (g *game) Leave(r rooms.Room, m rooms.Member, why rooms.Reason) {
 	g.state.Players = slices.DeleteFunc(g.state.Players, func(p Player) bool { return p.ID == m.ID() })
 	g.begin(r)

@@ -28,3 +28,17 @@ func TestThreeInALineWin(t *testing.T) {
 		t.Errorf("in the next game bob sees %+v", seen)
 	}
 }
+
+func TestPlayerReturnsAfterDays(t *testing.T) {
+	w := roomtest.NewWorld(t, Kind())
+	ann, bob := w.Join("mygame", "ann", nil), w.Join("mygame", "bob", nil)
+	ann.Input(Move{4})
+	ann.StepAway()
+	bob.StepAway()
+	w.Advance(3 * 24 * time.Hour)
+	back := w.Join(bob.Room().ID(), "bob", nil)
+	var seen State
+	if back.Sees(&seen); seen.Turn != back.ID() || seen.Cells[4] != ann.ID() {
+		t.Errorf("bob sees %+v", seen)
+	}
+}

@@ -1,17 +1,40 @@
-import { connect } from './client/limpet.js';
+import { connect, LimpetError } from './client/limpet.js';
 import { showOverlay } from './client/overlay.js';
-import { $, showPlayers } from './hud.js';
+import { $, once, showPlayers } from './hud.js';
 import { types } from './limpet-kinds.js';
 import { look } from './players.js';
 
 const buttons = Array.from({ length: 9 }, () => $('board').appendChild(document.createElement('button')));
 
-const client = connect({ types });
+// All windows of a browser are one player, unless the address ends with ?new.
+const isAnother = location.search === '?new';
+const storage = isAnother ? sessionStorage : localStorage;
+const client = connect({ types, guest: isAnother ? sessionStorage : true });
 const overlay = showOverlay(client); // tells the player of interruptions, notices and a lost seat
-const room = await overlay.watch(client.join('mygame')); // matchmaking finds a free seat, or creates a room
+const room = await overlay.watch(enter());
+
+/** Returns to the player's game, if she has one. Otherwise matchmaking finds a free seat, or creates a room. */
+async function enter() {
+  const name = storage.getItem('mygame.room');
+  try {
+    if (name) return await client.join('mygame', name, { mode: 'join' });
+  } catch (err) {
+    if (!(err instanceof LimpetError && ['no_room', 'room_full'].includes(err.reason))) throw err;
+  }
+  return client.join('mygame');
+}
+
+$('leave').onclick = once(async () => {
+  await room.leave(); // gives the seat up, which closing the page does not
+  storage.removeItem('mygame.room');
+  location.reload();
+});
 
 // Called with the shared state (State in game/game.go) now and after each change.
 room.follow(({ players, cells, line, turn, winner }) => {
+  if (players.length === 2) storage.setItem('mygame.room', room.name);
+  else storage.removeItem('mygame.room');
+  $('leave').hidden = players.length < 2;
   showPlayers(players.map((p, seat) => ({ ...look(seat), name: `Player ${'XO'[seat]}`, score: p.wins, connected: p.connected, me: p.id === room.member })));
 
   buttons.forEach((button, cell) => {
