@@ -56,6 +56,7 @@ var commands = []command{
 	{"shots", 5, shotsCommand, "counts hits on a moving target, with and without lag compensation (needs Node and Redis)"},
 	{"messages", 5, messagesCommand, "compares messages between rooms with inputs, and with tasks that call the backend API (needs Redis)"},
 	{"alarms", 5, alarmsCommand, "measures the memory and lateness of alarms in unloaded rooms (needs Redis)"},
+	{"matches", 5, matchesCommand, "measures the memory of 100,000 open matches of which 1,000 are in use, and the time to open a sleeping one"},
 	{"reset", 3, resetCommand, "measures a million alarms on SQLite, while they wait and when all are due beside players"},
 	{"data", 3, dataCommand, "measures exports, searches and deletions among a million stored profiles"},
 	{"accounts", 3, accountsCommand, "compares a sign-in among a million stored accounts with one among a thousand"},

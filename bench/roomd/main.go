@@ -42,6 +42,8 @@ func main() {
 	case "leaderboard":
 		host.HandleFunc("GET /rank/{user}", rank)
 		host.Main(rooms.Leaderboard()...)
+	case "matches":
+		host.Main(rooms.Matches()...)
 	case "messages":
 		host.Main(rooms.Messages()...)
 	case "profiles":
@@ -53,7 +55,7 @@ func main() {
 	case "e2e":
 		host.Main(served.Kinds()...)
 	default:
-		log.Fatalf("BENCH_KINDS=%q: want accounts, alarms, features, leaderboard, messages, profiles, rows, shots or e2e", set)
+		log.Fatalf("BENCH_KINDS=%q: want accounts, alarms, features, leaderboard, matches, messages, profiles, rows, shots or e2e", set)
 	}
 }
 
