@@ -85,6 +85,7 @@ var workloadKinds = []workloadKind{
 	{"defaults", newDefaults},
 	{"worlds", newWorlds},
 	{"forwards", newForwards},
+	{"absences", newAbsences},
 }
 
 // inEverySeed names the workloads that run beside those which a seed picks, so that every fault meets builds that differ.
@@ -138,5 +139,5 @@ var expectedCounts = []string{
 	"sign-ins", "sign-outs", "deleted accounts", "moved logins", "lost responses of sign-ins",
 	"forwarded requests", "client versions", "paths replaced in time",
 	"lobbies", "followed rematches", "refused lobbies",
-	"repeated joins", "reclaimed seats", "panics of hecklers", "honest visits", "prizes", "worlds",
+	"repeated joins", "reclaimed seats", "returns to seats", "panics of hecklers", "honest visits", "prizes", "worlds",
 }
