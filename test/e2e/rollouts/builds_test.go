@@ -23,8 +23,7 @@ var second = slices.Concat(first, []world.Edit{
 	world.Replace("zone.go", "Give{z.find}", "Give{z.find, z.find}"),
 	world.Replace("zone.go", "w.Score++", "w.Score++\nz.state.Found.add(z.find)"),
 	world.Replace("zone.go", "z.state.Found.remove(g.Items)", "z.state.Found.remove(g.Items)\nz.state.Found.remove(g.Bonus)"),
-	world.Replace("profile.go", "GetCard struct{ Request rooms.ResponseID }", "GetCard struct{ Request rooms.ResponseID; Place string }"),
-	world.Replace("profile.go", "GetCard{rooms.Defer(r)}", "GetCard{Request: rooms.Defer(r)}"),
+	world.Replace("profile.go", "GetCard struct{}", "GetCard struct{ Place string }"),
 	world.Replace("game.go", "GetCard{}", "GetCard{Place: a.Room}"),
 })
 
@@ -33,9 +32,9 @@ var third = slices.Concat(second, []world.Edit{
 	world.Replace("trade.go", "maxWant = 2, 2", "maxWant = 3, 0"),
 	world.Replace("trade.go", ">= maxOffers {", ">= maxOffers || r.Rand().IntN(4) == 0 {"),
 	world.Replace("zone.go", "Give{z.find, z.find}", "Grant{z.find, z.find}"),
-	world.Replace("zone.go", "rooms.OnReply((*zone).given),", "rooms.OnReply((*zone).given), rooms.OnReply((*zone).granted),"),
+	world.Replace("zone.go", "rooms.OnFailure((*zone).takeBack),", "rooms.OnFailure((*zone).takeBack), rooms.OnFailure((*zone).takeBackGrant),"),
 	world.Replace("profile.go", "rooms.OnMessage((*profile).give),", "rooms.OnMessage((*profile).give), rooms.OnMessage((*profile).grant),"),
 	world.Append("profile.go", `type Grant Give
 	func (p *profile) grant(r rooms.Room, from string, g Grant) (any, error) { return p.give(r, from, Give(g)) }
-	func (z *zone) granted(r rooms.Room, to string, g Grant, _ any, err error) { z.given(r, to, Give(g), nil, err) }`),
+	func (z *zone) takeBackGrant(r rooms.Room, to string, g Grant, err error) { z.takeBack(r, to, Give(g), err) }`),
 })

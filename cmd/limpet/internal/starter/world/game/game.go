@@ -60,3 +60,10 @@ func send(r rooms.Room, to string, msg any) {
 		r.Log().Warn("message was not sent", "to", to, "err", err)
 	}
 }
+
+// notify is send for a message that its target may refuse, or be gone for, without an operator having to know.
+func notify(r rooms.Room, to string, msg any) {
+	if err := rooms.Notify(r, to, msg); err != nil {
+		r.Log().Warn("message was not sent", "to", to, "err", err)
+	}
+}

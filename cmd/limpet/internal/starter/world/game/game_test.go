@@ -67,7 +67,7 @@ func TestWhisperAndPresence(t *testing.T) {
 	if bob.profile.Back(); bob.sees().Log[0].Text != "hello" {
 		t.Errorf("bob's log is %+v", bob.sees().Log)
 	}
-	if _, err := ann.profile.Request(Whisper{To: "bbo", Text: "hello"}); fmt.Sprint(err) != "refused: there is no such player" {
+	if _, err := ann.profile.Request(Whisper{To: "bbo", Text: "hello"}); fmt.Sprint(err) != "refused: no such profile" {
 		t.Errorf("a whisper to an unknown user: %v", err)
 	}
 }

@@ -1,7 +1,6 @@
 package game
 
 import (
-	"errors"
 	"fmt"
 	"regexp"
 	"strings"
@@ -45,8 +44,8 @@ type (
 	}
 	// Claim is the message with which a profile takes a name.
 	Claim struct {
-		Name    string
-		Request rooms.ResponseID // "" for a name that the game has made up, or an operator has set
+		Name   string
+		Chosen bool // by the player, and not made up by the game or set by an operator
 	}
 	// Release is the message with which it gives one up.
 	Release struct{}
@@ -96,7 +95,8 @@ func (p *profile) setName(r rooms.Room, _ rooms.Member, in SetName) (any, error)
 	case p.state.Claiming != "":
 		return nil, rooms.Refuse("your name is being changed")
 	}
-	return nil, p.claim(r, Claim{name, rooms.Defer(r)})
+	p.state.Claiming = name
+	return rooms.Forward[any](r, roomOfName(name), Claim{name, true})
 }
 
 // claimEditedName claims a name that an operator has set like any other, so that all learn of it.
@@ -127,18 +127,13 @@ func (p *profile) claimed(r rooms.Room, room string, c Claim, _ any, err error) 
 	}
 	if s.Claiming = ""; err == nil {
 		if s.Claimed != "" && roomOfName(s.Claimed) != room {
-			send(r, roomOfName(s.Claimed), Release{})
+			notify(r, roomOfName(s.Claimed), Release{})
 		}
 		s.Card.Name, s.Claimed = c.Name, c.Name
 		send(r, ranks.Shard(s.Card.User), leaderboard.Rename{User: s.Card.User, Name: c.Name})
 		p.showName(r)
 	}
-	switch {
-	case c.Request != "" && errors.Is(err, rooms.ErrNoRoom): // it is closing
-		respond(r, c.Request, nil, rooms.Refuse("that name will be free in a moment"))
-	case c.Request != "":
-		respond(r, c.Request, nil, err)
-	case err != nil:
+	if err != nil && !c.Chosen {
 		if err := p.claim(r, Claim{Name: fmt.Sprint(s.Card.Name, " ", r.Rand().IntN(100_000))}); err != nil {
 			r.Log().Warn("name was not claimed", "err", err)
 		}
@@ -148,7 +143,7 @@ func (p *profile) claimed(r rooms.Room, room string, c Claim, _ any, err error) 
 // showName updates the name in the place where the user plays.
 func (p *profile) showName(r rooms.Room) {
 	if s := &p.state; s.Card.Place != "" {
-		send(r, s.Card.Place, Renamed{s.Member, s.Card.Name})
+		notify(r, s.Card.Place, Renamed{s.Member, s.Card.Name})
 	}
 }
 
@@ -159,17 +154,13 @@ func (f *field) rename(_ rooms.Room, _ string, in Renamed) (any, error) {
 	return nil, nil
 }
 
-// released and renamed ignore their outcomes. They fail if the name was not this user's, or the place has closed.
-func (*profile) released(rooms.Room, string, Release, any, error) {}
-func (*profile) renamed(rooms.Room, string, Renamed, any, error)  {}
-
 // deleted frees the user's name, and the one that it may be about to get, before the profile is erased.
 func (p *profile) deleted(r rooms.Room, _ rooms.UserDeleted) (any, error) {
 	for _, name := range []string{p.state.Claimed, p.state.Claiming} {
 		if name == "" {
 			continue
 		}
-		if err := rooms.Send(r, roomOfName(name), Release{}); err != nil {
+		if err := rooms.Notify(r, roomOfName(name), Release{}); err != nil {
 			return nil, err // the deletion tries again
 		}
 	}

@@ -32,9 +32,7 @@ func profileKind() rooms.Kind {
 			rooms.OnMessage((*profile).give), rooms.OnMessage((*profile).rate),
 			rooms.OnMessage((*profile).hear), rooms.OnMessage((*profile).offered),
 			// The outcomes of this room's messages.
-			rooms.OnReply((*profile).found), rooms.OnReply((*profile).whispered), rooms.OnReply((*profile).settled),
-			rooms.OnReply((*profile).evicted), rooms.OnReply((*profile).gotRank),
-			rooms.OnReply((*profile).claimed), rooms.OnReply((*profile).released), rooms.OnReply((*profile).renamed),
+			rooms.OnReply((*profile).whispered), rooms.OnReply((*profile).settled), rooms.OnReply((*profile).claimed),
 			// From Limpet, when an operator deletes the user.
 			rooms.OnCommand((*profile).deleted),
 		},
@@ -152,12 +150,12 @@ func (p *profile) entered(r rooms.Room, place string, e Entered) (any, error) {
 	s := &p.state
 	if e.At.Before(s.Entered) { // messages are in order only if they come from the same room
 		if e.Member != s.Member {
-			send(r, place, Evict{e.Member})
+			notify(r, place, Evict{e.Member})
 		}
 		return nil, nil
 	}
 	if s.Card.Place != "" && s.Member != e.Member { // a transfer keeps the member's ID
-		send(r, s.Card.Place, Evict{s.Member})
+		notify(r, s.Card.Place, Evict{s.Member})
 	}
 	s.Card.Place, s.Member, s.Entered = place, e.Member, e.At
 	if e.Name != s.Card.Name { // it has changed since the place looked it up
@@ -165,9 +163,6 @@ func (p *profile) entered(r rooms.Room, place string, e Entered) (any, error) {
 	}
 	return nil, nil
 }
-
-// evicted ignores the outcome of an Evict. It fails if the place has closed, and then nobody is there.
-func (*profile) evicted(rooms.Room, string, Evict, any, error) {}
 
 func (p *profile) exited(_ rooms.Room, place string, e Exited) (any, error) {
 	if s := &p.state; s.Card.Place == place && s.Member == e.Member {
@@ -188,15 +183,14 @@ func (p *profile) rate(r rooms.Room, _ string, result Rate) (any, error) {
 	return nil, nil
 }
 
-// Presence and whispers. The player's request waits until the other profile has replied: Defer postpones the response,
-// and its ID travels in the message, which the reply's function gets back.
+// Presence and whispers. Each request is forwarded to the other profile, whose reply or refusal is the player's response.
 type (
 	// Find is a request for another user's card.
 	Find struct {
 		User string `json:"user"`
 	}
 	// GetCard is a message that asks a profile for its card.
-	GetCard struct{ Request rooms.ResponseID }
+	GetCard struct{}
 	// Whisper is a request to send text to a user, who may be anywhere or offline.
 	Whisper struct {
 		To   string `json:"to"`
@@ -204,27 +198,22 @@ type (
 	}
 	// Hear is the message that delivers a whisper.
 	Hear struct {
-		From    Card
-		Text    string
-		Request rooms.ResponseID
+		From Card
+		Text string
 	}
 )
 
 func (p *profile) find(r rooms.Room, _ rooms.Member, f Find) (Card, error) {
-	return Card{}, rooms.Send(r, profileOf(f.User), GetCard{rooms.Defer(r)})
+	return rooms.Forward[Card](r, profileOf(f.User), GetCard{})
 }
 
 func (p *profile) card(rooms.Room, string, GetCard) (Card, error) { return p.state.Card, nil }
-
-func (p *profile) found(r rooms.Room, _ string, sent GetCard, card Card, err error) {
-	respond(r, sent.Request, card, err)
-}
 
 func (p *profile) whisper(r rooms.Room, _ rooms.Member, w Whisper) (any, error) {
 	if n := utf8.RuneCountInString(w.Text); n == 0 || n > maxWhisper {
 		return nil, rooms.Refuse("the whisper is empty or too long")
 	}
-	return nil, rooms.Send(r, profileOf(w.To), Hear{p.state.Card, w.Text, rooms.Defer(r)})
+	return rooms.Forward[any](r, profileOf(w.To), Hear{p.state.Card, w.Text})
 }
 
 func (p *profile) hear(_ rooms.Room, _ string, h Hear) (name string, err error) {
@@ -232,17 +221,8 @@ func (p *profile) hear(_ rooms.Room, _ string, h Hear) (name string, err error) 
 	return p.state.Card.Name, nil
 }
 
-func (p *profile) whispered(r rooms.Room, _ string, sent Hear, name string, err error) {
+func (p *profile) whispered(_ rooms.Room, _ string, sent Hear, name string, err error) {
 	if err == nil {
 		p.log(nil, "To "+name+": "+sent.Text)
 	}
-	respond(r, sent.Request, nil, err)
-}
-
-// respond passes another profile's reply on to the player.
-func respond(r rooms.Room, request rooms.ResponseID, reply any, err error) {
-	if err != nil {
-		err = rooms.Refuse(explain(err))
-	}
-	_ = rooms.Respond(r, request, reply, err) // fails only if the player has left
 }

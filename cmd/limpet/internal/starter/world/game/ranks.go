@@ -25,9 +25,5 @@ func (p *profile) submitRating(r rooms.Room) {
 }
 
 func (p *profile) getRank(r rooms.Room, m rooms.Member, _ GetRank) (leaderboard.Result, error) {
-	return leaderboard.Result{}, rooms.Send(r, ranks.Room(), leaderboard.Query{Around: m.User(), Above: 1, Below: 1, Request: rooms.Defer(r)})
-}
-
-func (p *profile) gotRank(r rooms.Room, _ string, sent leaderboard.Query, result leaderboard.Result, err error) {
-	respond(r, sent.Request, result, err)
+	return rooms.Forward[leaderboard.Result](r, ranks.Room(), leaderboard.Query{Around: m.User(), Above: 1, Below: 1})
 }

@@ -19,7 +19,7 @@ func zoneKind(name, neighbor string, find Items) rooms.Kind {
 			rooms.OnAdmit(lookUp, (*zone).join),
 			rooms.OnInput((*zone).walk), rooms.OnInput((*zone).travel), rooms.OnInput((*zone).play),
 			rooms.OnMessage((*zone).evict), rooms.OnMessage((*zone).rename),
-			rooms.OnReply((*zone).given),
+			rooms.OnFailure((*zone).takeBack),
 		},
 		Tells:     []any{Stranded{}},
 		Constants: map[string]any{"size": size, "radius": radius},
@@ -76,12 +76,9 @@ func (z *zone) Tick(r rooms.Room, _ time.Duration) {
 	}
 }
 
-// given takes back a find that has not reached its profile. Every message that carries goods needs such a route, because
+// takeBack takes back a find that has not reached its profile. Every message that carries goods needs such a route, because
 // it can fail, as when a rollback leaves no build that reads it.
-func (z *zone) given(r rooms.Room, profile string, g Give, _ any, err error) {
-	if err == nil {
-		return
-	}
+func (z *zone) takeBack(r rooms.Room, profile string, g Give, err error) {
 	r.Log().Warn("a find was not delivered", "to", profile, "items", g.Items, "err", err)
 	for m := range r.Members {
 		if w := z.state.Walkers[m.ID()]; profileOf(m.User()) == profile && w.Score > 0 {
