@@ -19,7 +19,8 @@ import (
 //	u32 store ID | u16 lease count | u32 connections | u32 max connections |
 //	u64 a bit for each kind that is per user |
 //	str8 current client version | str8 minimum client version | str8 page |
-//	str8 executable, unless it does not fit
+//	str8 executable, unless it does not fit; then empty if a field follows |
+//	u64 a bit for each kind that has codes
 //
 // The fields after the kinds are optional, as are those after the labels, which are omitted if they do not fit and no
 // later field is set. Bytes after the last field are ignored, so that a later build can add fields.
@@ -75,10 +76,17 @@ func appendFields(b []byte, n *Node) []byte {
 		b = wire.AppendStr8(b, k)
 	}
 	b = appendClients(appendPerUser(appendPlacing(b, n), n), n)
-	if n.Executable != "" {
+	if n.Executable != "" || len(n.Codes) > 0 {
 		b = wire.AppendStr8(b, n.Executable)
 	}
+	if len(n.Codes) > 0 {
+		b = appendKindSet(b, n, n.Codes)
+	}
 	return b
+}
+
+func (n *Node) hasFieldsAfterPlacing() bool {
+	return len(n.PerUser) > 0 || n.hasClients() || n.Executable != "" || len(n.Codes) > 0
 }
 
 var errMetaVersion = errors.New("metadata version")
@@ -132,13 +140,14 @@ func decodeMeta(p []byte, n *Node) error {
 	}
 	n.Kinds = decodeKinds(&r)
 	readPlacing(&r, n)
-	readPerUser(&r, n)
+	n.PerUser = readKindSet(&r, n, "per-user kinds")
 	if flags&flagClients != 0 {
 		readClients(&r, n)
 	}
 	if r.Err() == nil && r.Len() > 0 {
 		n.Executable = r.Str8("executable", maxBuild)
 	}
+	n.Codes = readKindSet(&r, n, "kinds with codes")
 	if err := r.Err(); err != nil {
 		return fmt.Errorf("node metadata: %w", err)
 	}

@@ -94,7 +94,8 @@ func NewMembers(cfg MembersConfig) (*Members, error) {
 		}
 	}
 	m.local = Node{
-		ID: m.self, Role: cfg.Role, Link: cfg.LinkAddr, Ops: cfg.OpsAddr, Routes: cfg.Routes, PerUser: cfg.PerUser, Release: cfg.Release,
+		ID: m.self, Role: cfg.Role, Link: cfg.LinkAddr, Ops: cfg.OpsAddr, Routes: cfg.Routes, Release: cfg.Release,
+		PerUser: cfg.PerUser, Codes: cfg.Codes,
 		Kinds: cfg.Kinds, Build: cfg.Build, Executable: cfg.Executable,
 		Placements: cfg.Placements, Labels: cfg.Labels, started: uint64(cfg.clock().UnixMilli()),
 	}

@@ -52,6 +52,7 @@ type MembersConfig struct {
 	Labels     map[string]string
 	Routes     bool     // the host serves HTTP routes of the game
 	PerUser    []string // those of Kinds that have one room per user
+	Codes      []string // those that name their rooms with codes
 
 	Cluster string   // cluster label; gossip with a different label is dropped
 	Keys    [][]byte // 16, 24 or 32 bytes each; the first encrypts, all decrypt; if empty, gossip is not encrypted

@@ -90,6 +90,7 @@ type Node struct {
 
 	Placements map[string]string // placement strategy of each kind that is not placed by load
 	PerUser    []string          // its kinds that have one room per user
+	Codes      []string          // its kinds that name their rooms with codes
 	Labels     map[string]string // hosts only
 	Routes     bool              // the host serves HTTP routes of the game
 

@@ -2,7 +2,6 @@ package directory
 
 import (
 	"context"
-	"encoding/binary"
 	"slices"
 
 	"github.com/limpet-games/limpet/wire"
@@ -11,15 +10,20 @@ import (
 // PerUser reports whether a live host has announced that a kind has one room per user. While no host is known, it
 // waits, as Resolve does. It returns an error only if ctx is done.
 func (r *Resolver) PerUser(ctx context.Context, kind string) (bool, error) {
+	v, err := r.viewWithHosts(ctx)
+	return err == nil && v.perUser(kind), err
+}
+
+func (r *Resolver) viewWithHosts(ctx context.Context) (*View, error) {
 	for {
 		changed := r.cfg.Members.Changed()
 		if v := r.cfg.Members.View(); len(v.Hosts) > 0 {
-			return v.perUser(kind), nil
+			return v, nil
 		}
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return false, wire.Refuse(wire.CodeUnavailable, "no room host responds")
+			return nil, wire.Refuse(wire.CodeUnavailable, "no room host responds")
 		}
 	}
 }
@@ -34,26 +38,8 @@ var errPerUser = &wire.Error{Code: wire.CodeUnavailable, RetryMS: 1000,
 
 // appendPerUser appends a bit for each of the node's kinds, unless all are 0 and no field follows.
 func appendPerUser(b []byte, n *Node) []byte {
-	if len(n.PerUser) == 0 && !n.hasClients() && n.Executable == "" {
+	if !n.hasFieldsAfterPlacing() {
 		return b
 	}
-	var bits uint64
-	for i, kind := range n.Kinds {
-		if slices.Contains(n.PerUser, kind) {
-			bits |= 1 << i
-		}
-	}
-	return binary.BigEndian.AppendUint64(b, bits)
-}
-
-func readPerUser(r *wire.Reader, n *Node) {
-	if r.Err() != nil || r.Len() < 8 {
-		return
-	}
-	bits := r.U64("per-user kinds")
-	for i, kind := range n.Kinds {
-		if bits>>i&1 != 0 {
-			n.PerUser = append(n.PerUser, kind)
-		}
-	}
+	return appendKindSet(b, n, n.PerUser)
 }

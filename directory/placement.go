@@ -154,7 +154,7 @@ func CheckLabels(labels map[string]string) error {
 
 // appendPlacing appends the optional part of the metadata, unless all its fields are zero.
 func appendPlacing(b []byte, n *Node) []byte {
-	more := len(n.PerUser) > 0 || n.hasClients() || n.Executable != "" // a field follows, so none can be omitted
+	more := n.hasFieldsAfterPlacing() // so none can be omitted
 	if !more && n.Load.Memory == 0 && !n.Load.Full && len(n.Placements) == 0 && len(n.Labels) == 0 && n.Load.Store == (Store{}) &&
 		n.Load.MaxConnections == 0 {
 		return b

@@ -16,6 +16,7 @@ import (
 type admission struct {
 	*ratelimit.Admission
 	searches seatSearches
+	guesses  ratelimit.Guesses
 }
 
 // start starts a request, or rejects it if a limit is reached.

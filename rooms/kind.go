@@ -89,6 +89,13 @@ type Kind struct {
 	// then ends only the seats of anonymous players, and a room whose users are all
 	// disconnected counts as empty. See [SeatUser].
 	UserSeats bool
+	// Codes names each new private room with a code that people read aloud and type,
+	// such as K7QF-9XMD. Players get one from client.create, even without [OnCreate],
+	// and so do the backend and [Transfer] if they give no name. A join or a transfer
+	// by name takes the code in any letter case, with any spaces and hyphens, and
+	// never creates a room. A player may try ten wrong codes, and then one every 10 s.
+	// For a room that a message creates, see [NewCode].
+	Codes bool
 
 	// --- Lifetimes and buffers ---
 
@@ -271,6 +278,9 @@ func (k Kind) Checked() (Kind, error) {
 	}
 	if len(k.Names) > maxNames || len(k.Names) > 0 && k.PerUser {
 		return k, fmt.Errorf("kind %s: Names: want at most %d, and none with PerUser", k.Name, maxNames)
+	}
+	if k.Codes && (k.PerUser || len(k.Names) > 0) {
+		return k, fmt.Errorf("kind %s: Codes cannot name the rooms of a kind with PerUser or Names", k.Name)
 	}
 	if len(k.Names) > 0 && k.KeepFor == 0 {
 		k.KeepFor = ForEver

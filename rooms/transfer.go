@@ -6,7 +6,8 @@ import "errors"
 type To struct {
 	Kind string
 	// An empty Name creates a room with a random name. For a [Kind.PerUser] kind of
-	// this program it selects the members' own room, so they must have one user.
+	// this program it selects the members' own room, so they must have one user. For
+	// one with [Kind.Codes] the new room gets a code, and a Name implies Existing.
 	Name string
 	// Join returns the value that the target's [OnJoin] function receives for m,
 	// such as a team or a character: at most 4 KiB of JSON, or a []byte.

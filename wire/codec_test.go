@@ -214,7 +214,7 @@ func TestFramesBeyondLimitsAreErrors(t *testing.T) {
 		{"join kind", Join{Kind: strings.Repeat("k", MaxKindLen+1), Name: "n"}.Append(nil), failing(DecodeJoin)},
 		{"join kind letters", Join{Kind: "Arena", Name: "n"}.Append(nil), failing(DecodeJoin)},
 		{"join name", Join{Kind: "k", Name: strings.Repeat("n", MaxRoomNameLen+1)}.Append(nil), failing(DecodeJoin)},
-		{"join name letters", Join{Kind: "k", Name: "a b"}.Append(nil), failing(DecodeJoin)},
+		{"join name letters", Join{Kind: "k", Name: "a/b"}.Append(nil), failing(DecodeJoin)},
 		{"join without a name", Join{Kind: "k"}.Append(nil), failing(DecodeJoin)},
 		{"join of any room with a name", Join{Kind: "k", Mode: ModeAny, Name: "n"}.Append(nil), failing(DecodeJoin)},
 		{"join mode", Join{Kind: "k", Mode: ModeSpectate + 1, Name: "n"}.Append(nil), failing(DecodeJoin)},

@@ -96,7 +96,7 @@ func (f Join) check() error {
 		return nil
 	}
 	if f.Mode != ModeAny {
-		return CheckName(f.Name)
+		return CheckTypedName(f.Name)
 	}
 	if f.Name != "" {
 		return fmt.Errorf("name %q: must be empty when joining any room", f.Name)

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/limpet-games/limpet/internal/base/roomcode"
 	"github.com/limpet-games/limpet/rooms/internal/actor"
 	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
 	"github.com/limpet-games/limpet/wire"
@@ -17,7 +18,9 @@ import (
 func (w *World) CreateAs(user, room string, settings, data any) (*Player, error) {
 	w.t.Helper()
 	id, named := wire.RoomID(room), strings.Contains(room, "/")
-	if !named {
+	if w.kinds[room].Codes {
+		id = w.newCode(room)
+	} else if !named {
 		id = w.newID(room)
 	}
 	create := &creation{
@@ -62,6 +65,15 @@ func (w *World) quickPlay(kind string, user string, data, claims any) (*Player, 
 		return nil, refusal
 	}
 	return w.enter(w.newID(kind), create, user, data, claims)
+}
+
+// newCode is like newID, for a private room of a kind with codes.
+func (w *World) newCode(kind string) wire.RoomID {
+	for n := 1; ; n++ {
+		if id := wire.Room(kind, roomcode.Of(fmt.Append(nil, kind, n))); w.byID[id] == nil {
+			return id
+		}
+	}
 }
 
 // newID returns an ID that no room has.

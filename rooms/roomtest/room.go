@@ -193,9 +193,10 @@ func (rt *Room) startWith(settings []byte) error {
 		Access: rt.made.Access(), ByMessage: rt.made.ByMessage(),
 		Incarnation: rt.incarnation, Epoch: rt.epoch, Labels: rt.labels, Calls: &rt.stall, Poisoned: rt.poisoned,
 		Saved: rt.saved, Age: rt.w.now.Sub(rt.savedAt), Settings: settings,
-		PerUser: func(kind string) bool { return rt.w.kinds[kind].PerUser },
-		Tables:  tableReader{rt.w, rt},
-		Log:     slog.New(rt.w.observer.log(rt)),
+		PerUser:  func(kind string) bool { return rt.w.kinds[kind].PerUser },
+		Tables:   tableReader{rt.w, rt},
+		Log:      slog.New(rt.w.observer.log(rt)),
+		HasCodes: func(kind string) bool { return rt.w.kinds[kind].Codes }, RepeatableCodes: true,
 	}
 	if !rt.w.lone() {
 		cfg.Log = cfg.Log.With("in", rt.id())

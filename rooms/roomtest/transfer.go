@@ -48,6 +48,9 @@ func (rt *Room) findTarget(q transfer.TargetRequest) (wire.RoomID, error) {
 			return found.id(), nil
 		}
 	}
+	if q.NewCode && w.byID[q.Room] != nil {
+		q.Room = w.newCode(q.Room.Kind())
+	}
 	before := w.byID[q.Room]
 	var create *creation
 	if !q.Existing {

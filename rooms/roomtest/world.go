@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/roomcode"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
 	"github.com/limpet-games/limpet/rooms/internal/actor/seating"
@@ -156,7 +157,13 @@ func (w *World) TryJoinAs(room string, id Identity, data any) (*Player, error) {
 // join is TryJoin with the claims of a token.
 func (w *World) join(room, user string, data, claims any) (*Player, error) {
 	w.t.Helper()
-	kind, _, named := strings.Cut(room, "/")
+	kind, name, named := strings.Cut(room, "/")
+	if named && w.kinds[kind].Codes {
+		name, _ = roomcode.Parse(name)
+		if room = kind + "/" + name; w.byID[wire.RoomID(room)] == nil {
+			return nil, wire.ErrWrongRoomCode
+		}
+	}
 	if w.kinds[room].PerUser {
 		room = rooms.UserRoom(kind, user)
 	} else if !named {

@@ -105,6 +105,7 @@ var kindOptions = []kindOption{
 	{"Names", func(k *rooms.Kind) { k.Names = []string{"global"} }, false},
 	{"PerUser", func(k *rooms.Kind) { k.PerUser = true }, false},
 	{"UserSeats", func(k *rooms.Kind) { k.UserSeats = true }, true},
+	{"Codes", func(k *rooms.Kind) { k.Codes = true }, false},
 	{"MaxMembers", func(k *rooms.Kind) { k.MaxMembers = 2 }, true},
 	{"Obsolete", func(k *rooms.Kind) { k.Obsolete = []string{"State.Karma"} }, true},
 	{"Placement", func(k *rooms.Kind) { k.Placement = rooms.ByHash() }, true},

@@ -517,7 +517,9 @@ export interface Client {
    * rejects with a LimpetError, and no room remains. After a reload, a join of the room's name resumes the membership.
    */
   create<K extends KindName>(kind: K, settings: Settings<K>, options?: CreateOptions<JoinData<K>>): Promise<Room<K>>;
-  create<K extends string>(kind: string extends K ? K : never, settings: Data, options?: CreateOptions): Promise<Room>;
+  /** Creates a room of a kind that has codes and takes no settings, and joins it. The room's name is its code. */
+  create<K extends KindName>(kind: KindTypes<K> extends { create: unknown } ? never : K): Promise<Room<K>>;
+  create<K extends string>(kind: string extends K ? K : never, settings?: Data, options?: CreateOptions): Promise<Room>;
   /** Lists joinable rooms of a kind by name, at most `most` (default 100). */
   rooms(kind: string, options?: ListOptions): Promise<RoomList>;
   /**

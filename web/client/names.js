@@ -6,7 +6,7 @@ const ROOM = { what: 'room name', max: 64, forbidden: /[^a-zA-Z0-9\-_.~]/u, want
 /** Throws for invalid names, with the same error as a gateway. @param {string} kind @param {string} name @param {string} mode */
 export function checkNames(kind, name, mode) {
   check(KIND, kind);
-  if (mode !== 'any') check(ROOM, name);
+  if (mode !== 'any') check(ROOM, /^[\w .~-]{1,64}$/.test(name) ? String(name).replaceAll(' ', '-') : name); // a typed code may have spaces
   else if (name !== '') throw new LimpetError(101, `name "${name}": mode any takes no room name`);
 }
 

@@ -35,6 +35,9 @@ type Request struct {
 	SentTo        directory.Location // where the gateway has sent the first attach already, if it has
 
 	Names Names
+	// Codes is set if the request creates a room, and leaves its name to the server. It returns the nth code to try, which is
+	// the same whenever the client repeats the request.
+	Codes func(n int) string
 }
 
 // Names has what takes a gateway's keys or random numbers.
@@ -55,6 +58,7 @@ type state uint8
 
 const (
 	finished state = iota
+	checkingCodes
 	awaitingPlace
 	choosingOrder // CheckKind, because a user's own room needs no search
 	searching
@@ -79,6 +83,7 @@ type Plan struct {
 	expired bool
 
 	memberships int // that it has tried; request.Member is the last
+	codes       int // that it has tried for a new room
 	main        approach
 	detour      detour
 
@@ -94,6 +99,14 @@ func NewPlan(r Request) Plan {
 // First returns the first step.
 func (p *Plan) First(now time.Time) Step {
 	p.now = now
+	if p.request.Codes != nil {
+		return p.step(checkingCodes, CheckCodes)
+	}
+	return p.begin()
+}
+
+// begin returns the first step once the room's name is settled.
+func (p *Plan) begin() Step {
 	switch r := &p.request; {
 	case r.Barred != nil, r.SearchesFirst:
 		return p.beginSearch(beforeAdmission)
@@ -107,6 +120,8 @@ func (p *Plan) First(now time.Time) Step {
 func (p *Plan) Next(now time.Time, o Outcome) Step {
 	p.now, p.expired = now, o.Expired
 	switch p.state {
+	case checkingCodes:
+		return p.codesChecked(o)
 	case awaitingPlace:
 		if o.Result != Succeeded {
 			return p.finish(o.Err)
@@ -204,6 +219,9 @@ func (p *Plan) retryMain(o Outcome) Step {
 	switch {
 	case e == nil:
 		return next
+	case p.mayTryAnotherCode(e):
+		p.nextCode()
+		return p.beginMembership()
 	case e.Code == wire.CodeRoomExists && !p.main.matchmakes() && p.mayHaveOwnSeat(): // she may have created it
 		return p.visitOne(afterRoomExists, p.main.lookup.Room, o)
 	}

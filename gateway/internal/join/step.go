@@ -17,6 +17,7 @@ const (
 	AwaitPlace               // wait until the cluster has a place for a newcomer, and then restart the request's timeout
 	FindSeats                // ask which rooms that fit Lookup may have a seat for Member, or with SeatReclaim for the user
 	CheckKind                // ask whether Lookup's kind has one room per user
+	CheckCodes               // ask whether it names its rooms with codes
 	Locate                   // resolve Lookup, and dial the room's host
 	Attach                   // ask that host to attach Member, and wait for its response
 	AwaitSent                // wait for the response to the attach of Request.SentTo
@@ -42,6 +43,7 @@ type Result uint8
 const (
 	Succeeded  Result = iota
 	PerUser           // CheckKind: the kind has one room per user
+	HasCodes          // CheckCodes: the kind has them
 	Incomplete        // FindSeats: some hosts have not responded
 
 	// No room has decided, so another attempt may succeed.

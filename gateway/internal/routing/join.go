@@ -26,6 +26,8 @@ type Request struct {
 	Waits      bool        // it needs Admission.AwaitPlace
 	Ticketed   bool        // a ticket may have restricted Lookup, so it needs the directory
 
+	Codes func(n int) string // as in join.Request
+
 	// Fields of the future session.
 	Why         peer.Why
 	Member      wire.MemberID

@@ -23,6 +23,7 @@ func (q *Request) followPlan() *wire.Error {
 	plan := join.NewPlan(join.Request{
 		Lookup: q.Lookup, User: q.Client.user(), Member: q.Member, Seat: q.Seat, Resumes: q.Why == peer.WhyResume, Repeatable: q.Repeatable,
 		Barred: q.Barred, NeedsPlace: q.Waits, SearchesFirst: q.Waits && q.Admission.MaySearch(), SentTo: q.room, Names: q.router.cfg.Names,
+		Codes: q.Codes,
 	})
 	ctx := q.startTimeout()
 	var outcome join.Outcome
@@ -35,6 +36,8 @@ func (q *Request) followPlan() *wire.Error {
 			outcome = q.findSeats(ctx, &step)
 		case join.CheckKind:
 			outcome = q.checkKind(ctx, &step)
+		case join.CheckCodes:
+			outcome = q.checkCodes(ctx, &step)
 		case join.Locate:
 			outcome = q.locate(ctx, &step)
 		case join.Attach:
@@ -119,6 +122,23 @@ func (q *Request) checkKind(ctx context.Context, step *join.Step) join.Outcome {
 		switch perUser, err := d.PerUser(ctx, step.Lookup.Room.Kind()); {
 		case perUser:
 			return join.Outcome{Result: join.PerUser}
+		case err != nil:
+			return failure(err, reason.None)
+		}
+	}
+	return join.Outcome{Result: join.Succeeded}
+}
+
+// codeDirectory is a Directory that knows the kinds with codes, as directory.Resolver does.
+type codeDirectory interface {
+	HasCodes(ctx context.Context, kind string) (bool, error)
+}
+
+func (q *Request) checkCodes(ctx context.Context, step *join.Step) join.Outcome {
+	if d, ok := q.router.cfg.Directory.(codeDirectory); ok {
+		switch hasCodes, err := d.HasCodes(ctx, step.Lookup.Room.Kind()); {
+		case hasCodes:
+			return join.Outcome{Result: join.HasCodes}
 		case err != nil:
 			return failure(err, reason.None)
 		}

@@ -127,6 +127,7 @@ type Self struct {
 	Labels     map[string]string
 	Routes     bool     // the host serves HTTP routes of the game
 	PerUser    []string // those of Kinds that have one room per user
+	Codes      []string // those that name their rooms with codes
 
 	Ops string // bound address of the operations listener
 	// Inherited is set after a handover. The process then keeps its predecessor's name, boot ID and addresses.
@@ -256,8 +257,8 @@ func (c *Cluster) members(settings ClusterFlags, boot uint64, self Self) (*direc
 		Name: settings.Name, Boot: boot, Role: self.Role,
 		BindAddr: bind, BindPort: bound.Port, AdvertiseAddr: advertise,
 		LinkAddr: linkAddr, OpsAddr: self.Ops, Kinds: self.Kinds, Placements: self.Placements, Labels: self.Labels,
-		PerUser: self.PerUser,
-		Build:   c.Build().Name, Executable: version.Executable(), Release: int(releaseOf(self.Network)), Routes: self.Routes,
+		PerUser: self.PerUser, Codes: self.Codes,
+		Build: c.Build().Name, Executable: version.Executable(), Release: int(releaseOf(self.Network)), Routes: self.Routes,
 		Cluster: settings.Cluster, Seeds: settings.Join, Transport: self.Network.Gossip(settings.Gossip),
 		Log: self.Log, Metrics: self.Metrics,
 	}

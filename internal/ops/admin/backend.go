@@ -2,7 +2,9 @@ package admin
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/limpet-games/limpet/directory"
@@ -37,6 +39,11 @@ func (s *server) serveBackends() {
 		Rooms: s.Rooms, Hosts: backendHosts{s}, Store: backendStore{s}, Admin: backendAdmin{s}, Users: backendAdmin{s}, Metrics: s.Metrics,
 		Now:        func() time.Time { return c.Mesh.Clock().At(time.Now()) },
 		SignTicket: func(claims ticket.Claims) (string, error) { return ticket.Sign(c.Label, c.Keys.Tokens(), claims) },
+		Digest: func(data []byte) []byte {
+			keys := c.Keys.Tokens() // the first is the active one
+			sum := sha256.Sum256(fmt.Appendf(nil, "backend %x %x", keys[:min(1, len(keys))], data))
+			return sum[:]
+		},
 	})
 }
 

@@ -24,7 +24,7 @@ func (s *server) recall(ctx context.Context, o api.CommandOrder) (api.Recalled, 
 }
 
 func (s *server) sendCommand(r *http.Request, data raw) (raw, error) {
-	room, err := roomIn(r)
+	room, err := s.roomIn(r)
 	if err != nil {
 		return nil, err
 	}

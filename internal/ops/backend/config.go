@@ -26,6 +26,8 @@ type Config struct {
 	Now func() time.Time
 	// SignTicket signs a ticket with the cluster's active key.
 	SignTicket func(ticket.Claims) (string, error)
+	// Digest returns a hash that only the cluster's nodes can compute.
+	Digest func([]byte) []byte
 
 	Metrics prometheus.Registerer
 }

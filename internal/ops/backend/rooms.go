@@ -71,8 +71,12 @@ func toRoom(i *api.RoomInfo) Room {
 }
 
 // roomIn returns the room that a request's path names.
-func roomIn(r *http.Request) (wire.RoomID, error) {
-	room, err := wire.ParseRoom(r.PathValue("kind") + "/" + r.PathValue("name"))
+func (s *server) roomIn(r *http.Request) (wire.RoomID, error) {
+	name, err := s.readName(r.Context(), r.PathValue("kind"), r.PathValue("name"))
+	if err != nil {
+		return "", err
+	}
+	room, err := wire.ParseRoom(r.PathValue("kind") + "/" + name)
 	if err != nil {
 		return "", wire.Refuse(wire.CodeBadRequest, err.Error())
 	}
@@ -86,10 +90,38 @@ func (s *server) createRoom(r *http.Request, q NewRoom) (a Room, err error) {
 	if err != nil {
 		return a, err
 	}
-	isUnnamed := q.Name == ""
-	if isUnnamed {
-		q.Name = roomName(id)
+	c := creation{id: id, keyed: keyed, isUnnamed: q.Name == ""}
+	if !c.isUnnamed {
+		if q.Name, err = s.readName(r.Context(), q.Kind, q.Name); err != nil {
+			return a, err
+		}
+		return s.createNamed(r, q, c)
 	}
+	hasCodes, err := s.hasCodes(r.Context(), q.Kind)
+	if err != nil {
+		return a, err
+	}
+	if !hasCodes {
+		q.Name = roomName(id)
+		return s.createNamed(r, q, c)
+	}
+	for n := range maxCodes {
+		q.Name = s.code(id, n)
+		if a, err = s.createNamed(r, q, c); !hasCode(err, wire.CodeRoomExists) {
+			break
+		}
+	}
+	return a, err
+}
+
+// creation describes a request to create a room.
+type creation struct {
+	id        wire.Instance
+	keyed     bool // it has an Idempotency-Key
+	isUnnamed bool // it has left the name to the server
+}
+
+func (s *server) createNamed(r *http.Request, q NewRoom, c creation) (a Room, err error) {
 	opshttp.AuditAbout(r.Context(), q.Kind+"/"+q.Name)
 	room, err := wire.ParseRoom(q.Kind + "/" + q.Name)
 	if err == nil {
@@ -110,8 +142,8 @@ func (s *server) createRoom(r *http.Request, q NewRoom) (a Room, err error) {
 	}
 	ctx := r.Context()
 	var first api.Recalled
-	if keyed { // the room that this request created may have closed since
-		if first, err = s.recall(ctx, api.CommandOrder{Room: string(room), ID: id[:], Keyed: true, Data: q.Settings}); err != nil {
+	if c.keyed { // the room that this request created may have closed since
+		if first, err = s.recall(ctx, api.CommandOrder{Room: string(room), ID: c.id[:], Keyed: true, Data: q.Settings}); err != nil {
 			return a, err
 		}
 		if first.Code != wire.CodeNone {
@@ -119,7 +151,7 @@ func (s *server) createRoom(r *http.Request, q NewRoom) (a Room, err error) {
 		}
 	}
 	if !first.Found {
-		made := directory.Made{Labels: q.Labels, Settings: q.Settings, ID: id, RandomName: isUnnamed, Public: q.Public}
+		made := directory.Made{Labels: q.Labels, Settings: q.Settings, ID: c.id, RandomName: c.isUnnamed, Public: q.Public}
 		if err := s.create(ctx, room, made); err != nil {
 			return a, err
 		}
@@ -191,7 +223,7 @@ func (s *server) read(ctx context.Context, room wire.RoomID) (api.RoomDetail, ap
 }
 
 func (s *server) getRoom(r *http.Request, _ Nothing) (a RoomDetail, err error) {
-	room, err := roomIn(r)
+	room, err := s.roomIn(r)
 	if err != nil {
 		return a, err
 	}
@@ -214,7 +246,7 @@ func (s *server) getRoom(r *http.Request, _ Nothing) (a RoomDetail, err error) {
 }
 
 func (s *server) closeRoom(r *http.Request, q CloseRoom) (Nothing, error) {
-	room, err := roomIn(r)
+	room, err := s.roomIn(r)
 	if err == nil {
 		err = s.Admin.CloseRoom(r.Context(), api.RoomOrder{Room: string(room), Reason: q.Reason})
 	}

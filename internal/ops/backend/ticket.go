@@ -45,7 +45,7 @@ type Ticket struct {
 
 func (s *server) issueTicket(r *http.Request, q NewTicket) (t Ticket, err error) {
 	opshttp.AuditAbout(r.Context(), q.User)
-	room, err := roomIn(r)
+	room, err := s.roomIn(r)
 	if err != nil {
 		return t, err
 	}

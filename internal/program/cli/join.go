@@ -132,7 +132,7 @@ func (s *joinSettings) check(room string) error {
 	if s.mode != "any" && !s.filter.Asks.IsZero() {
 		return fmt.Errorf("room %q: filters require a KIND without a room name", s.room)
 	}
-	if err := wire.CheckName(s.room); s.mode != "any" && err != nil {
+	if err := wire.CheckTypedName(s.room); s.mode != "any" && err != nil {
 		return err
 	}
 	if s.name != "" {

@@ -64,6 +64,11 @@ type Config struct {
 	// PerUser reports whether the program has a PerUser kind of that name; it may
 	// be nil. A replay must get the same results, so gossip cannot be the source.
 	PerUser func(kind string) bool
+	// HasCodes is like PerUser, for Kind.Codes.
+	HasCodes func(kind string) bool
+	// RepeatableCodes makes new codes depend only on Seed and the room's ID, for tests.
+	RepeatableCodes bool
+
 	Builds  compat.Checker   // nil if the game has no other build
 	Tables  gametable.Source // nil if the program has no tables
 	Aliases *game.AliasWatch // shared by the kind's rooms; if nil, the room does not search its state by itself

@@ -65,6 +65,7 @@ func Prepare(cfg Config, now time.Time) (*Room, error) {
 		Kind: cfg.Kind, Room: cfg.Room, Incarnation: cfg.Incarnation, Epoch: cfg.Epoch, Log: cfg.Log,
 		Host: env.Host{
 			Name: cfg.Host, Build: cfg.Build, Builds: cfg.Builds, PerUser: cfg.PerUser, Writes: cfg.Writes, Aliases: cfg.Aliases,
+			HasCodes: cfg.HasCodes, RepeatableCodes: cfg.RepeatableCodes,
 		},
 		Origin: env.OriginOf(nil, cfg.MigrationState != nil, hasEntries), // until restore has read a checkpoint
 		Commit: commit.New(cfg.Kind.Durability.Interval() > 0, from.stored.Base),

@@ -85,7 +85,7 @@ func (f *pendingActivation) mayHaveExisted() bool {
 	switch {
 	case f.kind.Durability == rooms.None():
 		return false
-	case m == nil || f.kind.PerUser || f.floor > 0:
+	case m == nil || f.kind.PerUser || f.kind.Codes || f.floor > 0: // a code is too short to be new for certain
 		return true
 	}
 	byMatchmaking, unnamedByPlayer := m.By != "", m.ByPlayer() && !m.Creator.Named

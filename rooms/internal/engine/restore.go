@@ -142,7 +142,7 @@ func (h *Host) prepare(k rooms.Kind, c snapshot.Claim, from startState, now time
 		Journal: from.journal.Entries, JournalBase: from.journal.Base, Progress: from.progress.note,
 		Cooldowns: h.Supervisor.quarantine.CooldownsOf(c.Room), Survived: h.survivalReporter(kind, c.Room),
 		Rewind: h.Supervisor.quarantine.RewindOf(c.Room), Aliases: &h.metrics.kinds[k.Name].aliases,
-		Calls: &p.calls.Calls, PerUser: h.Versions.PerUser, Build: h.Supervisor.quarantine.Build(),
+		Calls: &p.calls.Calls, PerUser: h.Versions.PerUser, HasCodes: h.Versions.HasCodes, Build: h.Supervisor.quarantine.Build(),
 		WasStored: from.seq > 0, Lost: &p.lost, Builds: h.builds, Tables: h.GameTables,
 		HidesOutages: h.cfg.Nodes != nil, Pulses: h.cfg.Nodes != nil,
 	}, now)

@@ -22,6 +22,9 @@ func (t *transfers) findTarget(ctx context.Context, q transfer.TargetRequest) (a
 	}
 	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
 	defer cancel()
+	if q.NewCode {
+		q.Room = t.unusedCode(ctx, q.Room)
+	}
 	made := &directory.Made{Labels: q.Labels, Settings: q.Settings, ID: q.ID, RandomName: q.Unnamed, Private: q.Private}
 	req := directory.Request{Room: q.Room, Mode: wire.ModeJoinOrCreate, Make: made}
 	if q.Existing || (q.Probe && !q.Find) {

@@ -20,10 +20,21 @@ test('friends get into the same room by a link', async () => {
     h.socket.up();
     const joining = run('friends.js', { client: h.client, location }, 'room');
     await settle();
-    h.socket.deliver(say.joined(h.socket.last('join')));
-    names.push((await joining).room.id);
+    const join = h.socket.last('join');
+    h.socket.deliver(say.joined({ ...join, name: 'K7QF-9XMD' }));
+    names.push(join.name, (await joining).room.id);
   }
-  assert.deepEqual(names, Array(2).fill(`match/${location.hash.slice(1)}`));
+  assert.deepEqual(names, ['', 'match/K7QF-9XMD', 'K7QF-9XMD', 'match/K7QF-9XMD']);
+});
+
+test('a typed code reaches the gateway as it is, and the room has the real one', async () => {
+  const h = await harness();
+  h.socket.up();
+  const joining = h.client.join('match', 'k7qf 9xmd');
+  await settle();
+  assert.equal(h.socket.last('join').name, 'k7qf 9xmd');
+  h.socket.deliver(say.joined({ ...h.socket.last('join'), name: 'K7QF-9XMD' }));
+  assert.equal((await joining).name, 'K7QF-9XMD');
 });
 
 test('players are told of a new version of the page', async () => {

@@ -57,6 +57,8 @@ await client.join('stall', '', { data: { cap: 'fez' } });
 // @ts-expect-error it takes only requests
 shop.send({ type: 'Buy' });
 
+// @ts-expect-error: a stall has settings
+await client.create('stall');
 (await client.create('stall', { seats: 2 }, { name: 'mine', data: { hat: 'fez' } })).request({ type: 'Buy' });
 // @ts-expect-error no such setting
 await client.create('stall', { chairs: 2 });

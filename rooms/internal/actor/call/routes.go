@@ -144,9 +144,12 @@ func (c *Caller) Configure(settings []byte) error {
 
 // Create is like Configure, for a player's settings.
 func (c *Caller) Create(settings []byte) error {
+	to, has := route.First(c.env.Kind.Routes, route.Create)
+	if !has { // and so there are no settings; see creator.Rule
+		return nil
+	}
 	c.Enter(poison.ID{})
 	defer c.Guard()
-	to, _ := route.First(c.env.Kind.Routes, route.Create) // see creator.Rule
 	_, err := c.callRoute(to, route.Event{Data: settings})
 	return err
 }

@@ -68,13 +68,15 @@ type Rule struct {
 	createdBy     rooms.Creator
 	global        bool
 	perUser       bool
+	codes         bool
 	hasOnCreate   bool
 	needsSettings bool
 }
 
 // RuleOf returns the rule of a kind.
 func RuleOf(k *rooms.Kind) Rule {
-	r := Rule{createdBy: k.CreatedBy, global: len(k.Names) > 0, perUser: k.PerUser, hasOnCreate: route.Has(k.Routes, route.Create)}
+	r := Rule{createdBy: k.CreatedBy, global: len(k.Names) > 0, perUser: k.PerUser, codes: k.Codes}
+	r.hasOnCreate = route.Has(k.Routes, route.Create)
 	defaultsWillDo := k.OptionalSettings || k.CreatedBy&(rooms.Clients|rooms.Rooms) != 0 // neither a join nor a message has settings
 	r.needsSettings = !r.global && !defaultsWillDo && takesSettings(k)
 	return r
@@ -123,6 +125,8 @@ func (r Rule) Check(q Request) *wire.Error {
 		return r.Check(Request{By: Join})
 	case q.By == Message && r.createdBy&rooms.Rooms == 0:
 		return wire.Refuse(wire.CodeNoRoom, "no such room")
+	case q.By == Join && r.codes:
+		return wire.ErrWrongRoomCode
 	case byClient && r.excludesClients():
 		return missing(q, backendCreates)
 	case !r.needsSettings, q.hasSettings(), q.HasState:
@@ -134,10 +138,11 @@ func (r Rule) Check(q Request) *wire.Error {
 }
 
 func (r Rule) checkPlayer(q Request) *wire.Error {
+	onlyWantsCode := r.codes && (!q.hasSettings() || string(q.Settings) == "{}") && r.Check(Request{By: QuickPlay}) == nil
 	switch {
-	case !r.hasOnCreate:
+	case !r.hasOnCreate && !onlyWantsCode:
 		return wire.Refuse(wire.CodeUnauthorized, "players cannot create rooms of this kind with settings: it has no rooms.OnCreate")
-	case r.global, q.Named && r.excludesClients():
+	case r.global, q.Named && (r.excludesClients() || r.codes):
 		return wire.Refuse(wire.CodeUnauthorized, "players cannot choose the name of a room of this kind")
 	}
 	return nil

@@ -68,6 +68,9 @@ type Host struct {
 	PerUser func(kind string) bool
 	Writes  func() uint32
 	Aliases *game.AliasWatch
+
+	HasCodes        func(kind string) bool
+	RepeatableCodes bool
 }
 
 // Closed reports whether the room has closed.

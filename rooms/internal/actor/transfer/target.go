@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/limpet-games/limpet/internal/base/roomcode"
 	"github.com/limpet-games/limpet/internal/base/userroom"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/stream"
@@ -23,6 +24,7 @@ type TargetRequest struct {
 	Find     bool              // look for an open room of Room's kind that has Labels, and seats for Members
 	Existing bool              // never create Room
 	Unnamed  bool              // the name of Room is random
+	NewCode  bool              // it is a code that no earlier request has used, so a room that has it is a stranger's
 	Private  bool              // as in Group
 	Probe    bool              // create no room yet, because a crash may still undo the transfer
 	Skip     []wire.RoomID     // rooms that Find must not return
@@ -72,7 +74,7 @@ func (d *Outgoing) Probes(send func(TargetRequest)) {
 	}
 	for _, g := range d.groups {
 		isNew := !g.search.begun && g.lacksTarget() && !d.commit.Durable(g.search.promise)
-		mayExist := g.Find || len(g.Settings) == 0
+		mayExist := g.Find || len(g.Settings) == 0 && !g.hasNewCode()
 		if isNew && mayExist {
 			q := d.ask(g)
 			q.Probe = true
@@ -102,7 +104,13 @@ func (d *Outgoing) ask(g *Group) TargetRequest {
 		Room: g.Room, Find: g.Find && len(g.Tried) < maxFoundRooms && !slices.Contains(g.Tried, g.Room),
 		Skip: append(slices.Clone(g.Tried), d.source.Room), ID: g.Request, Labels: g.Labels, Settings: g.Settings,
 		Existing: g.Existing, Unnamed: g.unnamed, Private: g.Private, Members: g.Members, Author: g.Author, group: g,
+		NewCode: g.hasNewCode(),
 	}
+}
+
+func (g *Group) hasNewCode() bool {
+	_, isCode := roomcode.Parse(g.Room.Name())
+	return isCode && g.unnamed && !g.Find && len(g.Tried) == 0 && g.search.failing.IsZero()
 }
 
 // FinishTarget handles the result of a target request: the room that was

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/base/reason"
+	"github.com/limpet-games/limpet/internal/base/roomcode"
 	"github.com/limpet-games/limpet/internal/base/userroom"
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
@@ -36,6 +37,10 @@ func (p *Part) Transfer(to rooms.To, who []rooms.Member) error {
 	}
 	if to.Existing && to.Name == "" {
 		return errors.New("cannot transfer to an existing room without its name")
+	}
+	if p.hasCodes(to.Kind) && to.Name != "" { // a player may have typed it
+		to.Name, _ = roomcode.Parse(to.Name)
+		to.Existing = true
 	}
 	for i, w := range who {
 		if m := p.members.Own(w); m == nil || m.Gone() {
@@ -89,8 +94,15 @@ func joinData(to *rooms.To, m *member.Member) ([]byte, error) {
 	return route.EncodeData(to.Join(m))
 }
 
+func (p *Part) hasCodes(kind string) bool {
+	return p.env.Host.HasCodes != nil && p.env.Host.HasCodes(kind)
+}
+
 // defaultName returns the name of a target that the handler has not named.
 func (p *Part) defaultName(to rooms.To, who []rooms.Member) (string, error) {
+	if p.hasCodes(to.Kind) && !to.Find {
+		return p.env.NewCode(), nil
+	}
 	random := strconv.FormatUint(p.env.Rand.Uint64(), 36)
 	if p.env.Host.PerUser == nil || !p.env.Host.PerUser(to.Kind) {
 		return random, nil

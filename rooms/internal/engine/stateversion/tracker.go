@@ -62,6 +62,11 @@ func (v *Tracker) PerUser(kind string) bool {
 	return v.cfg.Kinds[kind] != nil && v.cfg.Kinds[kind].PerUser
 }
 
+// HasCodes reports whether the program serves a kind of that name with Codes.
+func (v *Tracker) HasCodes(kind string) bool {
+	return v.cfg.Kinds[kind] != nil && v.cfg.Kinds[kind].Codes
+}
+
 // Written returns the state version in which a kind is currently saved.
 func (v *Tracker) Written(k rooms.Kind) uint32 {
 	if confirmed := v.open[k.Name]; confirmed != nil && !confirmed.Load() {

@@ -147,7 +147,8 @@ func LoadStored(kinds map[string]rooms.Kind, tables gametable.Source, room wire.
 	cfg := actor.Config{
 		Kind: &k, Room: room, Incarnation: l.Claim.Incarnation, Epoch: l.Claim.Epoch + 1, Host: "offline",
 		Journal: c.Journal.Entries, JournalBase: c.Journal.Base, Offline: true, Trace: trace, Lost: lost, Tables: tables,
-		PerUser: func(kind string) bool { return kinds[kind].PerUser },
+		PerUser:  func(kind string) bool { return kinds[kind].PerUser },
+		HasCodes: func(kind string) bool { return kinds[kind].Codes },
 	}
 	if cfg.Poisoned, err = quarantine.PoisonIn(l.Note); err != nil {
 		return nil, err
