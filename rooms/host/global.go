@@ -9,6 +9,7 @@ import (
 	"github.com/limpet-games/limpet/directory"
 	"github.com/limpet-games/limpet/internal/base/sys/retry"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -23,6 +24,9 @@ const globalPatience = time.Minute
 func createGlobalRooms(ctx context.Context, kinds []rooms.Kind, resolver *directory.Resolver, log zerolog.Logger) error {
 	var missing []wire.RoomID
 	for _, k := range kinds {
+		if len(k.Names) > 0 && route.IsOnDemand(k.New) {
+			continue
+		}
 		for _, name := range k.Names {
 			missing = append(missing, wire.Room(k.Name, name))
 		}

@@ -1,6 +1,7 @@
 package leaderboard
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"time"
@@ -24,6 +25,7 @@ const (
 	refreshTimer = "refresh"
 	seasonTimer  = "season"
 	retryTimer   = "retry"
+	copiesTimer  = "copies"
 )
 
 // Top is the shared state of the main room: the first entries of the current season. It
@@ -37,8 +39,9 @@ type Top struct {
 // nothing is stored. A reading that has not ended within retryInterval starts again.
 type front struct {
 	rooms.Base
-	board *Board `cbor:"-"`
-	state struct {
+	board  *Board  `cbor:"-"`
+	copies *copies `cbor:"-"`
+	state  struct {
 		Top       Top
 		Size      int       // Board.topSize at the last refresh
 		Stale     bool      // the top has changed since that began
@@ -61,7 +64,7 @@ type job struct {
 
 func (j *job) isRefresh() bool { return j.Response == "" }
 
-// topChanged is a shard's message to the main room; see probes.Watch.
+// topChanged is a shard's message to the main room; see probes.Watch. A shard that may have a copy sends it for any change.
 type topChanged struct{}
 
 func (f *front) State() any         { return &f.state }
@@ -75,13 +78,10 @@ func (b *Board) topSize() int {
 	return b.config.Top
 }
 
-// Start reads the top if the stored one may be wrong. A room that an operator has edited or restored starts as Moved.
-func (f *front) Start(r rooms.Room, why rooms.Start) {
-	if why.Why == rooms.Moved {
-		r.SetTimer(seasonTimer, 0)
-	} else {
-		f.followConfig(r)
-	}
+// Start reads the top, because the stored one may be wrong, and to get the copies.
+func (f *front) Start(r rooms.Room, _ rooms.Start) {
+	r.SetTimer(seasonTimer, 0)
+	r.SetTimer(copiesTimer, copiesFor)
 	f.read(r)
 }
 
@@ -110,7 +110,7 @@ func (f *front) query(r rooms.Room, _ string, q Query) (Result, error) {
 	return Result{}, f.accept(r, 0, q)
 }
 
-// accept defers the response to a query, and starts its search.
+// accept defers the response to a query, and starts its search, unless the copies have all that it needs.
 func (f *front) accept(r rooms.Room, member rooms.MemberID, q Query) error {
 	f.followConfig(r)
 	s, err := f.board.newSearch(q)
@@ -119,6 +119,11 @@ func (f *front) accept(r rooms.Room, member rooms.MemberID, q Query) error {
 	}
 	if s.Query.Season, err = f.board.config.Seasons.resolve(q.Season, r.Now()); err != nil {
 		return err
+	}
+	if f.copies.len() == len(f.board.shards) {
+		o := f.board.search(context.Background(), f.copies.before(nil, f.board, r.Now()), []search{s}, false)[0]
+		f.deliver(r, &job{Response: rooms.Defer(r)}, o.result, o.err)
+		return nil
 	}
 	pending, own := s.size(), 0
 	for _, j := range f.state.Jobs {
@@ -158,7 +163,7 @@ func (f *front) start(r rooms.Room, j *job) {
 
 // read starts a reading for the oldest jobs, if there are any. It takes the place of the current one.
 func (f *front) read(r rooms.Room) {
-	next := reading{board: f.board, began: r.Now().UnixMilli()}
+	next := reading{board: f.board, copies: f.copies, began: r.Now().UnixMilli()}
 	weight := 0
 	for _, j := range f.state.Jobs {
 		if weight += j.Search.weight(); weight > maxReading && len(next.searches) > 0 {
@@ -205,7 +210,10 @@ func (f *front) deliver(r rooms.Room, j *job, result Result, err error) {
 	}
 }
 
-func (f *front) changed(r rooms.Room, _ string, _ topChanged) (any, error) {
+func (f *front) changed(r rooms.Room, shard string, _ topChanged) (any, error) {
+	if number := slices.Index(f.board.shards, shard); number >= 0 {
+		f.copies.drop(number)
+	}
 	f.state.Stale = true
 	f.schedule(r)
 	return nil, nil
@@ -220,9 +228,16 @@ func (f *front) schedule(r rooms.Room) {
 }
 
 func (f *front) Timer(r rooms.Room, name string) {
-	if name != retryTimer {
+	switch {
+	case name == copiesTimer:
+		r.SetTimer(copiesTimer, copiesFor)
+		if f.copies.len() > 0 {
+			f.copies.clear()
+			f.refresh(r)
+		}
+	case name != retryTimer:
 		f.refresh(r)
-	} else if len(f.state.Jobs) > 0 {
+	case len(f.state.Jobs) > 0:
 		r.Log().Warn("queries of the leaderboard wait for a shard", "queries", len(f.state.Jobs))
 		f.read(r)
 	}
@@ -257,6 +272,7 @@ func (f *front) refreshed(r rooms.Room, result Result, err error) {
 
 // deleteUser hides a user at once. Its shard causes the refresh that corrects the ranks.
 func (f *front) deleteUser(_ rooms.Room, d rooms.UserDeleted) (any, error) {
+	f.copies.drop(f.board.shardOf(d.User))
 	f.state.Top.Entries = slices.DeleteFunc(f.state.Top.Entries, func(e Entry) bool { return e.User == d.User })
 	return nil, nil
 }

@@ -11,6 +11,9 @@
 // [Top] with pages, answers a [Query] by asking the shards, and forwards the
 // backend's commands. Players cannot write.
 //
+// The main room has copies of the small shards, which run only while they take
+// scores. So a board with up to about 10,000 users is one room while nobody scores.
+//
 // See docs/guides/leaderboards.md.
 package leaderboard
 
@@ -41,7 +44,7 @@ type Config struct {
 	Top       int // number of entries that pages follow live: 1 to 100; default 10
 
 	// Shards is the number of rooms that keep the scores: 1 to 256. Each query asks all
-	// of them. The default, 72 without seasons and 128 with them, holds a million users.
+	// the large ones. The default, 72 without seasons and 128 with them, holds a million users.
 	// By default a shard holds 896 KiB. A user takes the length of its ID and its name,
 	// plus 3 bytes, plus about 10 for each season in which it has a score.
 	Shards int
@@ -99,7 +102,7 @@ const (
 	maxNameBytes = 64
 	maxScore     = 1<<53 - 1 // JavaScript's largest exact integer
 
-	// idleFor is how long an unused room stays loaded. The next query has to load all shards.
+	// idleFor is how long an unused room stays loaded, unless it is a small shard. The next query has to load all shards.
 	idleFor = 10 * time.Minute
 )
 
@@ -152,7 +155,7 @@ func (b *Board) Kinds() []rooms.Kind {
 	return []rooms.Kind{{
 		Name:          b.config.Name,
 		Names:         []string{"main"},
-		New:           func() rooms.Handler { return &front{board: b} },
+		New:           func() rooms.Handler { return &front{board: b, copies: newCopies()} },
 		MaxMembers:    maxMembers,
 		MaxSpectators: 100_000,
 		Grace:         5 * time.Second,
@@ -161,6 +164,7 @@ func (b *Board) Kinds() []rooms.Kind {
 		Routes: []rooms.Route{
 			b.joinRoute(), rooms.OnRequest((*front).request), rooms.OnMessage((*front).query),
 			rooms.OnMessage((*front).changed), rooms.OnMessage((*front).searched), rooms.OnReply((*front).dropAnswers),
+			readOnly(rooms.OnMessage((*front).peek)),
 			rooms.OnCommand(forward[Score]), rooms.OnCommand(forward[Rename]),
 			rooms.OnCommand(forward[Remove]), rooms.OnCommand(forward[Readmit]),
 			rooms.OnCommand((*front).deleteUser),
@@ -174,7 +178,7 @@ func (b *Board) Kinds() []rooms.Kind {
 		Routes: []rooms.Route{
 			rooms.OnJoin((*shard).join), rooms.OnMessage((*shard).score), rooms.OnMessage((*shard).rename),
 			rooms.OnMessage((*shard).remove), rooms.OnMessage((*shard).readmit),
-			readOnly(rooms.OnMessage((*shard).probe)), rooms.OnReply((*shard).reported),
+			readOnly(rooms.OnMessage((*shard).probe)), rooms.OnReply((*shard).reported), rooms.OnReply((*shard).confirmed),
 			rooms.OnCommand((*shard).deleteUser), readOnly(rooms.OnCommand((*shard).exportUser)),
 		},
 	}}

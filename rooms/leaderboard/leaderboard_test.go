@@ -445,6 +445,7 @@ func TestQueriesAreLimited(t *testing.T) {
 	for i := range 100 {
 		friends = append(friends, fmt.Sprint("u", i))
 	}
+	w.submit("u0", 1) // so that queries wait for a shard
 	w.SetLatency(10 * time.Millisecond)
 	const busy = "refused: the leaderboard is busy: try again"
 	for range 4 {

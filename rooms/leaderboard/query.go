@@ -52,20 +52,20 @@ type Entry struct {
 	At    time.Time `json:"at"` // when the score was reached
 }
 
-// Read answers a query outside rooms, without the main room. lookup is
+// Read answers a query outside rooms, also while the main room is down. lookup is
 // [rooms.Applicant.Lookup], or a function that calls host.Lookup; Read calls it concurrently.
 // The error wraps a [*rooms.Refusal] if q is invalid.
 //
 //	lookup := func(_ context.Context, to string, msg, reply any) error { return host.Lookup(req, to, msg, reply) }
 //	result, err := wins.Read(req.Context(), lookup, leaderboard.Query{Around: req.PathValue("user")})
 //
-// Each call asks all shards. Send frequent queries to the main room instead, which combines them.
+// Each call asks all large shards. Send frequent queries to the main room instead, which combines them.
 func (b *Board) Read(ctx context.Context, lookup func(ctx context.Context, to string, msg, reply any) error, q Query) (Result, error) {
 	s, err := b.newSearch(q)
 	if err != nil {
 		return Result{}, err
 	}
-	outcome := b.search(ctx, route.Concurrently(lookup), []search{s}, false)[0]
+	outcome := b.search(ctx, b.peeking(lookup), []search{s}, false)[0]
 	return outcome.result, outcome.err
 }
 
@@ -146,8 +146,10 @@ type probes struct {
 	// Watch asks for a topChanged at the next change among the shard's first entries.
 	Watch bool `json:"w,omitempty"`
 
+	// WantsCopy, unless it is 0, asks a small shard for answer.Copy. It is a number because 0.14.0 ignores one of that name.
+	WantsCopy int `json:"n,omitempty"`
+
 	Shard int `json:"to,omitempty"` // for the sender
-	Size  int `json:"n,omitempty"`  // only 0.13.0 sets it, and a shard must accept it
 }
 
 // probe is what one query asks a shard.
@@ -170,6 +172,8 @@ type answer struct {
 	Counts  []int  `json:"c,omitempty"`
 	Above   []hit  `json:"a,omitempty"` // nearest first
 	Below   []hit  `json:"b,omitempty"` // nearest first
+
+	Copy *scores `json:"t,omitempty"` // the shard's table; only in the first answer of a reply
 }
 
 // search answers a query in rounds of probes. The first finds the users in their shards, and the next

@@ -3,6 +3,7 @@ package leaderboard
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/kind/route"
@@ -11,13 +12,14 @@ import (
 // reading runs the searches of some jobs outside the main room, whose state it does not share.
 type reading struct {
 	board     *Board
+	copies    *copies
 	began     int64 // identifies it
 	searches  []search
 	responses []rooms.ResponseID // for each search
 	refreshes bool               // one of them is for the top
 }
 
-// searched is the lookup in which a reading passes an outcome to the main room.
+// searched is the lookup in which a reading passes an outcome to the main room. For another use, see shard.confirm.
 type searched struct {
 	Began    int64
 	Response rooms.ResponseID
@@ -31,7 +33,7 @@ func (g reading) run(ctx context.Context, lookUp route.LookUpAll) {
 	ctx, cancel := context.WithTimeout(ctx, retryInterval)
 	defer cancel()
 	var reports []route.Lookup
-	for i, o := range g.board.search(ctx, lookUp, g.searches, g.refreshes) {
+	for i, o := range g.board.search(ctx, g.copies.before(lookUp, g.board, time.UnixMilli(g.began)), g.searches, g.refreshes) {
 		if isOver := ctx.Err() != nil && errors.Is(o.err, ctx.Err()); !isOver {
 			reports = append(reports, route.Lookup{To: g.board.Room(), Msg: g.report(g.responses[i], o)})
 		}

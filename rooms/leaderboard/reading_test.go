@@ -63,7 +63,7 @@ func TestReadingThatTimesOutReportsNothing(t *testing.T) {
 	b := New(Config{Name: "wins", Shards: 2})
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	g := reading{board: b, searches: []search{b.plan(Query{Top: 1})}, responses: make([]rooms.ResponseID, 1)}
+	g := reading{board: b, copies: newCopies(), searches: []search{b.plan(Query{Top: 1})}, responses: make([]rooms.ResponseID, 1)}
 	g.run(ctx, route.Concurrently(func(ctx context.Context, to string, msg, _ any) error {
 		if to == b.Room() {
 			t.Errorf("the main room gets %s", msg)

@@ -31,8 +31,9 @@ func (s *scores) aligned() bool {
 func (c *column) has(row int) bool { return c != nil && row < len(c.At) && c.At[row] != 0 }
 
 const (
-	rowBits = 24          // of the last part of a key
-	nowhere = math.MaxInt // the position of a change that no entry shows
+	rowBits  = 24          // of the last part of a key
+	nowhere  = math.MaxInt // the position of no entry, and of no change
+	unranked = nowhere - 1 // that of a change outside the latest season
 )
 
 // index reads and changes a table. Its methods that change an entry return the best position that
@@ -177,7 +178,7 @@ func (x *index) rename(user, name string) (position int) {
 	}
 	x.bytes += textBytes(name) - textBytes(x.table.Names[row])
 	x.table.Names[row] = name
-	return x.position(x.latest(), row)
+	return min(unranked, x.position(x.latest(), row))
 }
 
 func (x *index) remove(user string) (position int) {
@@ -185,7 +186,7 @@ func (x *index) remove(user string) (position int) {
 	if !has {
 		return nowhere
 	}
-	position = x.position(x.latest(), row)
+	position = min(unranked, x.position(x.latest(), row))
 	x.keep(func(other int) bool { return other != row })
 	return position
 }
@@ -221,6 +222,19 @@ func filter[T any](values []T, kept []bool) (rest []T) {
 		}
 	}
 	return rest
+}
+
+// answers answers probes from a table.
+func (b *Board) answers(x *index, all []probe, now time.Time) []answer {
+	answers := make([]answer, len(all))
+	for i, p := range all {
+		if season, err := b.config.Seasons.resolve(p.Season, now); err != nil {
+			answers[i].Refusal = err.Error()
+		} else {
+			answers[i] = x.answer(p, season)
+		}
+	}
+	return answers
 }
 
 func (x *index) answer(p probe, season int) answer {

@@ -1,6 +1,7 @@
 package leaderboard
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/json"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 )
 
 // shard is the handler of a room that keeps some users' entries, in all seasons.
@@ -23,12 +25,18 @@ type shard struct {
 	}
 	number int   `cbor:"-"`
 	index  index `cbor:"-"`
-	// hasReported is set if a topChanged was sent since the last probes.Watch. Losing it costs one more of those, and saving
+	// hasReported is set if a topChanged was sent since the last probes.Watch or copy. Losing it costs one more of those, and saving
 	// it would make a probe a write.
 	hasReported bool `cbor:"-"`
+	// mayHaveCopy is false only if the main room is known to have none.
+	mayHaveCopy bool             `cbor:"-"`
+	firstHeld    rooms.ResponseID `cbor:"-"` // the first reply that confirm has held back since the last copy
 }
 
 func (s *shard) State() any { return &s.state }
+
+// CreatedOnDemand implements route.OnDemand.
+func (*shard) CreatedOnDemand() {}
 
 // CheckProgram refuses a Start that is so far away that it must be a mistake.
 func (s *shard) CheckProgram(_ []rooms.Kind, now time.Time) error {
@@ -54,6 +62,8 @@ func (s *shard) Start(r rooms.Room, why rooms.Start) {
 		panic("the columns of the leaderboard's scores do not have matching lengths")
 	}
 	s.index = newIndex(&s.state.Scores, s.number, s.board.sign())
+	s.mayHaveCopy = s.index.bytes <= 2*maxCopyBytes // the report of its growth may be on its way
+	r.(route.Frugal).UnloadSoon(s.isSmall())
 	// Another build may order the scores differently, and an operator may have replaced them.
 	if why.Why == rooms.Moved {
 		s.reported(r, "", topChanged{}, nil, rooms.Send(r, s.board.Room(), topChanged{}))
@@ -115,7 +125,7 @@ func (s *shard) score(r rooms.Room, _ string, in Score) (any, error) {
 	if in.Name != "" {
 		s.report(r, x.rename(in.User, in.Name))
 	}
-	return nil, nil
+	return s.confirm(r)
 }
 
 // used returns the part of the shard's capacity that is taken. An eighth of a checkpoint is left
@@ -129,7 +139,7 @@ func (s *shard) rename(r rooms.Room, _ string, in Rename) (any, error) {
 		return nil, err
 	}
 	s.report(r, s.index.rename(in.User, in.Name))
-	return nil, nil
+	return s.confirm(r)
 }
 
 func (s *shard) remove(r rooms.Room, _ string, in Remove) (any, error) {
@@ -137,7 +147,7 @@ func (s *shard) remove(r rooms.Room, _ string, in Remove) (any, error) {
 		return nil, err
 	}
 	s.report(r, s.index.remove(in.User))
-	return nil, nil
+	return s.confirm(r)
 }
 
 func (s *shard) readmit(_ rooms.Room, _ string, in Readmit) (any, error) {
@@ -180,17 +190,51 @@ func (s *shard) exportUser(_ rooms.Room, in rooms.UserExport) (all []exported, e
 	return all, nil
 }
 
-// report tells the main room about a change at a position in the shard's order, if that can be in the top.
+// report tells the main room about a change at a position in the shard's order, if that can be in the top or in a copy.
 func (s *shard) report(r rooms.Room, position int) {
-	if position < s.board.config.Top && !s.hasReported {
+	matters := position < s.board.config.Top || s.mayHaveCopy && position != nowhere
+	if matters && !s.hasReported {
 		s.hasReported = rooms.Send(r, s.board.Room(), topChanged{}) == nil // or the next change tries again
 	}
+	r.(route.Frugal).UnloadSoon(s.isSmall())
 }
+
+func (s *shard) isSmall() bool { return s.index.bytes <= maxCopyBytes }
 
 func (s *shard) reported(r rooms.Room, _ string, _ topChanged, _ any, err error) {
 	if err != nil {
 		r.Log().Warn("change of the top was not reported", "err", err)
-		s.hasReported = false
+		s.hasReported, s.firstHeld = false, ""
+	}
+}
+
+// confirm holds back the reply to a message while the main room may have a copy that is out of date. Messages keep their
+// order, so the report has arrived when a later one has its outcome. That is the outcome of no reading, which the main rooms
+// of all releases ignore.
+func (s *shard) confirm(r rooms.Room) (any, error) {
+	if !s.mayHaveCopy || !s.hasReported || r.(route.Frugal).InLookup() {
+		return nil, nil
+	}
+	held := rooms.Defer(r)
+	if rooms.Send(r, s.board.Room(), searched{Began: -1, Response: held}) != nil { // the main room is down, and its copies are gone
+		return nil, rooms.Respond(r, held, nil, nil)
+	}
+	s.firstHeld = cmp.Or(s.firstHeld, held)
+	return nil, nil
+}
+
+// confirmed replies whatever the outcome, because the change has been made.
+func (s *shard) confirmed(r rooms.Room, _ string, sent searched, _ any, err error) {
+	if sent.Response == s.firstHeld {
+		s.mayHaveCopy, s.firstHeld = err != nil, ""
+	}
+	_ = rooms.Respond(r, sent.Response, nil, nil) // fails only in a room that an operator has brought back
+}
+
+// Stop tells the main room if an operator closes the shard.
+func (s *shard) Stop(r rooms.Room) {
+	if rooms.Ending(r) {
+		s.report(r, 0)
 	}
 }
 
@@ -199,13 +243,13 @@ func (s *shard) probe(r rooms.Room, _ string, in probes) ([]answer, error) {
 	if in.Watch {
 		s.hasReported = false
 	}
-	answers := make([]answer, len(in.All))
-	for i, p := range in.All {
-		if season, err := s.board.config.Seasons.resolve(p.Season, r.Now()); err != nil {
-			answers[i].Refusal = err.Error()
-		} else {
-			answers[i] = s.index.answer(p, season)
+	answers := s.board.answers(&s.index, in.All, r.Now())
+	if in.WantsCopy != 0 && s.isSmall() && len(answers) > 0 {
+		if answers[0].Copy = &s.state.Scores; fit(answers) {
+			s.mayHaveCopy, s.hasReported, s.firstHeld = true, false, ""
+			return answers, nil
 		}
+		answers[0].Copy = nil
 	}
 	if !fit(answers) {
 		return nil, nil
@@ -213,14 +257,14 @@ func (s *shard) probe(r rooms.Room, _ string, in probes) ([]answer, error) {
 	return answers, nil
 }
 
-// fit reports whether answers fit in a reply. It encodes them only if there are many hits.
+// fit reports whether answers fit in a reply. It encodes them only if there are many hits, or a copy.
 func fit(answers []answer) bool {
 	const maxHitBytes = 6*(maxUserBytes+maxNameBytes) + 128 // JSON escapes a byte with up to six
-	hits := 0
+	hits, hasCopy := 0, len(answers) > 0 && answers[0].Copy != nil
 	for _, a := range answers {
 		hits += len(a.Found) + len(a.Above) + len(a.Below)
 	}
-	if hits*maxHitBytes <= rooms.MaxMessageBytes/2 { // the counts take less than the other half
+	if !hasCopy && hits*maxHitBytes <= rooms.MaxMessageBytes/2 { // the counts take less than the other half
 		return true
 	}
 	reply, err := json.Marshal(answers)

@@ -16,8 +16,10 @@ import (
 // firstShard is as much of a room as a shard's Start needs.
 type firstShard struct{ rooms.Room }
 
-func (firstShard) Name() string   { return "0" }
-func (firstShard) Now() time.Time { return time.Date(2027, 1, 9, 0, 0, 0, 0, time.UTC) }
+func (firstShard) Name() string    { return "0" }
+func (firstShard) Now() time.Time  { return time.Date(2027, 1, 9, 0, 0, 0, 0, time.UTC) }
+func (firstShard) UnloadSoon(bool) {}
+func (firstShard) InLookup() bool  { return false }
 
 func TestScheduleThatHasNotBegun(t *testing.T) {
 	board := func(start time.Time) *Board {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/admit"
+	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 )
 
 // lookUp implements admit.LookupFunc. Lookups take no time.
@@ -12,6 +13,9 @@ func (w *World) lookUp(_ context.Context, l admit.Lookup) ([]byte, error) {
 	w.lookups.Lock()
 	defer w.lookups.Unlock()
 	if w.lone() && w.byID[l.To] == nil {
+		return nil, rooms.ErrNoRoom
+	}
+	if k := w.kinds[l.To.Kind()]; w.byID[l.To] == nil && route.OnlyReads(k.Routes, l.Data) && route.IsOnDemand(k.New) {
 		return nil, rooms.ErrNoRoom
 	}
 	target, err := w.open(l.To, nil)

@@ -11,6 +11,7 @@ import (
 	"github.com/limpet-games/limpet/rooms"
 	"github.com/limpet-games/limpet/rooms/internal/actor/creator"
 	"github.com/limpet-games/limpet/rooms/internal/actor/seating"
+	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -86,6 +87,9 @@ func (w *World) addKinds(kinds []rooms.Kind) {
 func (w *World) openGlobalRooms(kinds []rooms.Kind) {
 	w.t.Helper()
 	for _, k := range kinds {
+		if len(k.Names) > 0 && route.IsOnDemand(k.New) {
+			continue
+		}
 		for _, name := range k.Names {
 			w.Room(k.Name + "/" + name)
 		}

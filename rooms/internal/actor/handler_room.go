@@ -57,6 +57,12 @@ func (h *handlerRoom) StartReading(read route.Reading) {
 	}
 }
 
+// UnloadSoon implements route.Frugal.
+func (h *handlerRoom) UnloadSoon(soon bool) { h.r.Lifetime().UnloadSoon(soon) }
+
+// InLookup implements route.Frugal.
+func (h *handlerRoom) InLookup() bool { return h.r.calls.InLookup() }
+
 // Transfer implements rooms.Transfer.
 func (h *handlerRoom) Transfer(to rooms.To, who []rooms.Member) error {
 	return h.r.ownTravel().Transfer(to, who)

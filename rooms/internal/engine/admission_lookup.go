@@ -36,10 +36,13 @@ type roomLookups struct {
 	absent func(context.Context, wire.RoomID) bool // the directory alone may be out of date
 	slots  *inflight.Limit
 	builds *builds.Mediator
+
+	onDemand *onDemandRooms
 }
 
 func (h *Host) newRoomLookups(absent func(context.Context, wire.RoomID) bool) *roomLookups {
-	ls := &roomLookups{&h.cfg, h.table, absent, inflight.New(maxRoomLookups, "too many concurrent lookups"), h.builds}
+	ls := &roomLookups{&h.cfg, h.table, absent, inflight.New(maxRoomLookups, "too many concurrent lookups"), h.builds,
+		newOnDemandRooms(h.cfg.Kinds)}
 	if m := h.cfg.Mesh; m != nil {
 		m.Only(directory.RoleHost.String(), callLookup)
 		m.OnCall(callLookup, ls.handleCall)
@@ -52,6 +55,9 @@ func (ls *roomLookups) lookUp(ctx context.Context, l admit.Lookup) ([]byte, erro
 	if ls.cfg.Locate == nil {
 		return nil, ErrNoDirectory
 	}
+	if ls.wouldCreate(ctx, l) {
+		return nil, rooms.ErrNoRoom
+	}
 	_, _ = rand.Read(l.ID[:]) // never fails
 	l.Author = ls.builds.ID()
 	q := directory.Request{Room: l.To, Mode: wire.ModeJoin}
@@ -62,6 +68,7 @@ func (ls *roomLookups) lookUp(ctx context.Context, l admit.Lookup) ([]byte, erro
 			err = ls.checkReply(l, reply)
 		}
 		if err == nil {
+			ls.onDemand.noteFound(l)
 			return reply.Result()
 		} else if errors.Is(err, rooms.ErrNoRoom) {
 			return nil, err

@@ -168,6 +168,9 @@ func (c *Caller) Lookup(l admit.Lookup) (_ []byte, deferred bool, _ error) {
 	return data, deferred, err
 }
 
+// InLookup reports whether a lookup is being handled.
+func (c *Caller) InLookup() bool { return c.phase == lookingUp || c.phase == deferredLookup }
+
 // DeferLookup notes a call of Defer, and reports whether a lookup is being handled.
 func (c *Caller) DeferLookup() bool {
 	if c.phase == lookingUp {

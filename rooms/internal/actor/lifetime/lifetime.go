@@ -27,6 +27,8 @@ const (
 	// lastStay is the part of a lasting room's EmptyAfter that is left to the host. It is also how long the room runs
 	// when a message or a command loads it afterwards.
 	lastStay = 30 * time.Second
+	// briefStay is the EmptyAfter of a room that has called UnloadSoon.
+	briefStay = 3 * time.Second
 	// endless is the EmptyAfter from which its end would overflow an instant.
 	endless = 100 * 365 * 24 * time.Hour
 )
@@ -64,6 +66,7 @@ type Part struct {
 	runsUntil deadline.Instant
 	activity  Activity
 	demand    demand
+	soon      bool // see UnloadSoon
 }
 
 // New returns the part of a room that is active, and does not last yet.
@@ -83,11 +86,17 @@ func (p *Part) EmptyAfter(unused bool) time.Duration {
 	if p.kindLasts() {
 		after = lastStay
 	}
+	if p.soon {
+		after = min(after, briefStay)
+	}
 	if unused && transfer.IsGroupID(p.members.Transit.In.CreatedBy) {
 		return max(after, offerWait)
 	}
 	return after
 }
+
+// UnloadSoon implements route.Frugal.
+func (p *Part) UnloadSoon(soon bool) { p.soon = soon }
 
 // Used tells the room that it will not be deleted for having rejected those who created it. Only then may it last.
 func (p *Part) Used() {
