@@ -109,7 +109,7 @@ export class Fields {
 
   /** Makes a table of a list of structs. @param {any[]} list @param {string[][]} columns @param {string[]} path */
   #table(list, columns, path) {
-    const sorted = columns.toSorted((a, b) => this.#place([...path, ...a]) - this.#place([...path, ...b]));
+    const sorted = [...columns].sort((a, b) => this.#place([...path, ...a]) - this.#place([...path, ...b]));
     const rows = list.slice(0, MOST).map((row, i) => sorted.map((column) => {
       const holder = column.slice(0, -1).reduce((group, step) => group?.[step], row), key = column[column.length - 1];
       if (!isGroup(holder) || !Object.hasOwn(holder, key) || isGroup(holder[key])) return '';
