@@ -113,6 +113,14 @@ func (s *simulation) verifiedImage(b *boot) string {
 	if _, err := os.Stat(filepath.Join(b.disk.Dir(), note)); err == nil {
 		mustWork(os.WriteFile(filepath.Join(dir, note), nil, 0o644))
 	}
+	logs, err := filepath.Glob(filepath.Join(b.disk.Dir(), sqlitestore.FileName+"-log-*"))
+	mustWork(err)
+	for _, log := range logs { // the disk knows a log's file only once it has been written
+		info, err := os.Stat(log)
+		if _, lacks := os.Stat(filepath.Join(dir, filepath.Base(log))); err == nil && info.Size() == 0 && lacks != nil {
+			mustWork(os.WriteFile(filepath.Join(dir, filepath.Base(log)), nil, 0o644))
+		}
+	}
 	mustWork(os.CopyFS(duplicate, os.DirFS(dir)))
 	s.verifyFiles("after a power loss", duplicate, b.writes, max(b.disk.Synced(walName), b.writes.lastConfirmed()))
 	mustWork(os.RemoveAll(duplicate))
