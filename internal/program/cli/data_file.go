@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/limpet-games/limpet/internal/base/state/document"
 	"github.com/limpet-games/limpet/internal/base/sys/textfile"
@@ -43,9 +44,21 @@ func readStates(name string, in io.Reader) (all []fileState, err error) {
 		return nil, err
 	}
 	if all, err = parseStates(text); err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
+		return nil, fmt.Errorf("%s: %w%s", name, err, wrongFormat(text))
 	}
 	return all, nil
+}
+
+// wrongFormat returns advice for a file that a spreadsheet or an editor has saved in another format than JSON in UTF-8, or "".
+func wrongFormat(text []byte) string {
+	first, _, _ := bytes.Cut(bytes.TrimSpace(text), []byte("\n"))
+	switch isJSON := bytes.IndexAny(first, "{[") == 0; {
+	case bytes.HasPrefix(text, []byte("PK\x03\x04")), !isJSON && bytes.ContainsAny(first, ",;\t"):
+		return "; this looks like a spreadsheet or CSV: want JSON, as limpet data export writes it"
+	case !utf8.Valid(text):
+		return "; save the file as UTF-8"
+	}
+	return ""
 }
 
 // parseStates parses one or more JSON values, in any layout. Each is a room or a list of rooms, unless the only one is a

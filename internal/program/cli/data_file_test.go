@@ -38,6 +38,19 @@ func TestExportsAsToolsRewriteThem(t *testing.T) {
 	}
 }
 
+func TestAFileInAnotherFormatIsNamed(t *testing.T) {
+	for text, want := range map[string]string{
+		"\ufeffitem;price\r\nsword;5\r\n": "spreadsheet or CSV",
+		"\"item\",\"price\"\n":            "spreadsheet or CSV",
+		"PK\x03\x04\x14":                  "spreadsheet or CSV",
+		"{\"\xe9p\xe9e\": 3, \"b\": 4}":   "save the file as UTF-8",
+	} {
+		if _, err := readStates("-", strings.NewReader(text)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %q", text, err, want)
+		}
+	}
+}
+
 func TestAnExportKnowsItsEdit(t *testing.T) {
 	state := []byte(`{"Gold":100,"Name":"<Ann>","Rate":1e+21}`)
 	text, err := json.Marshal(newBaseWriter(io.Discard).file(api.Exported{Room: "p/a", State: state, Revision: document.Revision(state)}))
