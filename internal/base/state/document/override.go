@@ -1,8 +1,10 @@
 package document
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
+	"strconv"
 )
 
 // Override is a value in which a document differs from its defaults. It is stored, so its fields keep their names.
@@ -49,6 +51,9 @@ func (p Path) find(doc any) any {
 func (o Override) value() (any, error) {
 	if o.Value == "" {
 		return absent{}, nil
+	}
+	if _, err := strconv.ParseInt(o.Value, 10, 64); err == nil { // most are, and a decoder for each would take longer than all else
+		return json.Number(o.Value), nil
 	}
 	return Parse([]byte(o.Value))
 }

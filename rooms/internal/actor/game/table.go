@@ -160,7 +160,7 @@ type editSource struct {
 }
 
 // DecodeInto implements gamedata.Source. It drops the edits that it does not read, as a load drops such data from any state.
-func (s editSource) DecodeInto(value any) (unread []string, err error) {
+func (s editSource) DecodeInto(any) (unread []string, err error) {
 	g := s.game
 	doc, err := g.Document(codec.ExportOptions{})
 	if err != nil {
@@ -177,8 +177,11 @@ func (s editSource) DecodeInto(value any) (unread []string, err error) {
 			applied = append(applied, e)
 		}
 	}
-	unread = append(unread, g.dropMisfits(doc)...)
-	more, err := stateSource{State{document: doc}, codec.FormOf(value)}.DecodeInto(value)
+	more, err := g.readValue(doc)
+	if err != nil {
+		unread = append(unread, g.dropMisfits(doc)...)
+		more, err = g.readValue(doc)
+	}
 	if err == nil {
 		doc, err = g.Document(codec.ExportOptions{})
 	}
@@ -187,7 +190,10 @@ func (s editSource) DecodeInto(value any) (unread []string, err error) {
 	}
 	unread = append(unread, more...)
 	for _, e := range applied { // a zero is no loss in a state, but here it has replaced a default
-		if v, _ := document.Parse([]byte(e.Value)); !e.HasPlaceIn(doc) && !codec.DocumentHasData(v) {
+		if e.HasPlaceIn(doc) {
+			continue
+		}
+		if v, _ := document.Parse([]byte(e.Value)); !codec.DocumentHasData(v) { // Apply has parsed it too
 			unread = append(unread, "."+e.Path.String())
 		}
 	}
@@ -197,23 +203,26 @@ func (s editSource) DecodeInto(value any) (unread []string, err error) {
 	return unread, err
 }
 
-// dropMisfits removes the fields from a table's document whose values do not fit their types, and returns their paths.
+// readValue sets a table's value from a document, unless that fails. It returns the paths that have no place.
+func (g *Game) readValue(doc any) (unread []string, err error) {
+	var fresh Game
+	if err := fresh.Make(g.kind); err != nil {
+		return nil, err
+	}
+	form, value := fresh.Editable()
+	if unread, err = (stateSource{State{document: doc}, form}).DecodeInto(value); err == nil {
+		_, own := g.Editable()
+		reflect.ValueOf(own).Elem().Set(reflect.ValueOf(value).Elem())
+	}
+	return unread, err
+}
+
+// dropMisfits removes the fields from a table's document whose values do not fit their types, and returns their paths. It
+// changes the table's value.
 func (g *Game) dropMisfits(doc any) (unread []string) {
-	fits := func(doc any) bool {
-		var trial Game
-		if trial.Make(g.kind) != nil {
-			return false
-		}
-		form, value := trial.Editable()
-		_, err := gamedata.Split(gamedata.Decode(stateSource{State{document: doc}, form}, value, StateName, nil))
-		return err == nil
-	}
 	fields, _ := doc.(map[string]any)
-	if fits(doc) {
-		return nil
-	}
 	for name, v := range fields {
-		if !fits(map[string]any{name: v}) {
+		if _, err := g.readValue(map[string]any{name: v}); err != nil {
 			delete(fields, name)
 			unread = append(unread, "."+name)
 		}

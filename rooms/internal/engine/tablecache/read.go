@@ -57,6 +57,15 @@ func draftOf(k *rooms.Kind, l snapshot.LoadResult) (*game.Draft, error) {
 	return game.ReadDraft(k, c.Body, c.StateVersion, nil)
 }
 
+// CheckStored returns an error if the table in a stored room cannot be read, or fails its Check.
+func CheckStored(k *rooms.Kind, l snapshot.LoadResult) error {
+	d, err := draftOf(k, l)
+	if err != nil {
+		return err
+	}
+	return new(d.Game()).CheckTable()
+}
+
 // Read returns the tables among some kinds as a store has them now, for a program that runs no host. A table that is damaged
 // has no value, and fails only the rooms that read it.
 func Read(ctx context.Context, store snapshot.Store, kinds map[string]rooms.Kind) (gametable.Values, error) {

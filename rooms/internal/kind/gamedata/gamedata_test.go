@@ -33,6 +33,7 @@ var allowed = map[string]string{
 	"gamedata.Decode": "the one function",
 	"route.unmarshal": "a part of a Source",
 	"game.DecodeInto": "a Source",
+	"game.readValue":  "a part of a Source",
 	"game.NewDraft":   "an import fails on an unknown field",
 
 	"call.routeInput":   "screened by Caller.CheckFields",

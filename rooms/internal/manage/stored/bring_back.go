@@ -8,8 +8,10 @@ import (
 
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms/internal/actor/checkpoint"
+	"github.com/limpet-games/limpet/rooms/internal/actor/game"
 	"github.com/limpet-games/limpet/rooms/internal/actor/journal"
 	"github.com/limpet-games/limpet/rooms/internal/engine/lease"
+	"github.com/limpet-games/limpet/rooms/internal/engine/tablecache"
 	"github.com/limpet-games/limpet/rooms/internal/mail"
 	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
 	"github.com/limpet-games/limpet/rooms/internal/save/envelope"
@@ -31,6 +33,9 @@ func (s *Rooms) BringBack(ctx context.Context, o api.BringBackOrder) (api.Return
 		if err != nil || !found {
 			return ret, cmp.Or(err, exists)
 		}
+		if err := s.checkTable(c.Loaded()); err != nil {
+			return ret, err
+		}
 		ret = api.Returning{Room: o.Room, AsOf: c.AsOf(), Taken: exists != nil}
 		switch {
 		case ret.Taken && record.Claim.Incarnation == c.Claim.Incarnation:
@@ -40,6 +45,18 @@ func (s *Rooms) BringBack(ctx context.Context, o api.BringBackOrder) (api.Return
 		}
 		return ret, s.bringBack(ctx, c)
 	}, wire.RoomID(o.Room))
+}
+
+// checkTable refuses to put a table into service that fails this build's Check.
+func (s *Rooms) checkTable(l snapshot.LoadResult) error {
+	k := s.cfg.Reader.Kinds[l.Claim.Room.Kind()]
+	if !game.IsTable(&k) {
+		return nil
+	}
+	if err := tablecache.CheckStored(&k, l); err != nil {
+		return badRequest("the game refuses this table: %s", copies.Brief(err))
+	}
+	return nil
 }
 
 // sourceOf returns the data from which a room returns. It prefers the copy from the room's end, which agrees with all
