@@ -13,6 +13,7 @@ import { applyRules } from './orders.js';
 import { follow, opened } from './pages.js';
 import * as players from './players.js';
 import * as saved from './saved.js';
+import * as tables from './tables.js';
 import { clock, message } from './text.js';
 import { showHealth, showModeration, showRefusal, showSilence } from './verdict.js';
 
@@ -24,7 +25,7 @@ const SILENT = 5000; // after that the page says that its node does not answer
 let health;
 
 /** @type {Record<string, {refresh: (health: Health | undefined, question: Record<string, string>) => Promise<void>}>} */
-const pages = { now, node, players, changes, history, saved, notices };
+const pages = { now, node, players, tables, changes, history, saved, notices };
 
 /** Does something again and again, each time once the last has ended. Returns what does it at once. @param {() => Promise<void>} work */
 function repeat(work) {

@@ -9,7 +9,7 @@ const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.mi
 const PHONE = { viewport: { width: 390, height: 844 }, hasTouch: true, isMobile: true, bypassCSP: true }; // the checker is put into the page
 export const LAPTOP = { viewport: { width: 1400, height: 900 }, bypassCSP: true };
 const KNOWN = ':is([data-state=ok], [data-state=degraded], [data-state=critical])'; // a busy machine may be late
-const ALL = ['now', 'node?name=host-1', 'players', 'players?user=ann', 'changes', 'history', 'saved', 'notices'];
+const ALL = ['now', 'node?name=host-1', 'players', 'players?user=ann', 'tables', 'changes', 'history', 'saved', 'notices'];
 const EVIL = `<img src=x onerror="document.title='broken'">\u202egnp.exe${'W'.repeat(80)}`;
 
 /** What other nodes' answers are in these tests: operators' text of every length, on every page. */
@@ -22,6 +22,7 @@ export const ANSWERS = {
   '/v1/user': { unknown: false },
   '/v1/data/profiles': { profiles: [{ room: 'profile/ann', user: EVIL, name: EVIL, used: ago(9), live: false, match: 1 }], scanned: 1, unreadable: 0, next: '' },
   '/v1/data/export': { room: 'profile/ann', revision: '1', state: { Name: EVIL, Items: { [EVIL]: 1 }, [EVIL]: [true] } },
+  '/v1/tables': { rooms: [`${EVIL}/live`] },
   '/v1/leaderboards': { boards: [{ room: 'wins/main', top: { entries: [{ rank: 1, user: EVIL, name: EVIL, score: 7 }] } }] },
   '/v1/changes': { changes: [{ id: 'b', time: ago(8), action: 'set', rooms: 'profile/ann', field: EVIL }, { id: 'a', time: ago(9), action: 'deploy', build: EVIL }] },
   '/v1/whoami': { title: EVIL, name: EVIL, role: 'destroy', denied: {} },

@@ -189,6 +189,12 @@ type UserRoom struct {
 	Exports bool   `json:"exports"`         // it has a route for rooms.UserExport
 	Ranks   bool   `json:"ranks,omitempty"` // it is the main room of a leaderboard
 	Seats   bool   `json:"seats,omitempty"` // Room is the name of a kind whose seats belong to users
+	Table   bool   `json:"table,omitempty"` // it is the room of a rooms.Table
+}
+
+// Tables lists the rooms of the game's tables.
+type Tables struct {
+	Rooms []string `json:"rooms"`
 }
 
 // UserData is the export of a user.

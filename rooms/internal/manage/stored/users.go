@@ -8,6 +8,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/game"
 	"github.com/limpet-games/limpet/rooms/internal/kind/route"
 	"github.com/limpet-games/limpet/wire"
 )
@@ -22,6 +23,7 @@ func (s *Rooms) UserRooms(_ context.Context, o api.UserOrder) (all []api.UserRoo
 		}
 		r := api.UserRoom{Own: k.PerUser, Deletes: handles("UserDeleted"), Exports: handles("UserExport")}
 		r.Ranks = slices.Equal(k.Names, []string{"main"}) && handles("Score") && handles("Readmit")
+		r.Table = game.IsTable(&k)
 		if k.PerUser {
 			r.Room = rooms.UserRoom(name, o.User)
 			all = append(all, r)
