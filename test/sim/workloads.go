@@ -86,6 +86,7 @@ var workloadKinds = []workloadKind{
 	{"worlds", newWorlds},
 	{"forwards", newForwards},
 	{"absences", newAbsences},
+	{"tables", newTables},
 }
 
 // inEverySeed names the workloads that run beside those which a seed picks, so that every fault meets builds that differ.
