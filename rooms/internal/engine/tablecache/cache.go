@@ -64,7 +64,7 @@ type entry struct {
 	hasValue bool
 	version  version        // of the value
 	final    snapshot.Claim // under which the value cannot change any more; zero if there is none
-	problem  string         // that was logged last
+	logged   bool           // that it cannot be read, since it last could
 	current  atomic.Int64   // when the value was last known to be the store's, in Unix nanoseconds
 }
 
@@ -145,14 +145,14 @@ func (c *Cache) poll(ctx context.Context) {
 	for _, e := range c.changed(ctx) {
 		err := c.refresh(ctx, e)
 		if err == nil || ctx.Err() != nil {
-			e.problem = ""
+			e.logged = false
 			continue
 		}
 		if !e.hasValue {
 			c.lacking.Store(new(fmt.Errorf("host cannot read table %s: %w", e.kind.Name, err)))
 		}
-		if isOutage := errors.Is(err, errNoResponse); !isOutage && e.problem != err.Error() { // the host reports outages
-			e.problem = err.Error()
+		if isOutage := errors.Is(err, errNoResponse); !isOutage && !e.logged { // the host reports outages
+			e.logged = true
 			c.cfg.Log.Error().Err(err).Str("kind", e.kind.Name).Bool("has_earlier_value", e.hasValue).Msg("failed to read a table")
 		}
 	}
