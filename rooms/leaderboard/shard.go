@@ -30,7 +30,7 @@ type shard struct {
 	hasReported bool `cbor:"-"`
 	// mayHaveCopy is false only if the main room is known to have none.
 	mayHaveCopy bool             `cbor:"-"`
-	firstHeld    rooms.ResponseID `cbor:"-"` // the first reply that confirm has held back since the last copy
+	firstHeld   rooms.ResponseID `cbor:"-"` // the first reply that confirm has held back since the last copy
 }
 
 func (s *shard) State() any { return &s.state }
