@@ -43,7 +43,7 @@ test('new JavaScript sources have types that fit', () => {
   const sources = files.filter((f) => !isTest(f)).map((f) => join(root, f));
   const found = typecheck(sources, {
     allowJs: true, checkJs: true, skipLibCheck: true,
-    rootDirs: [join(root, 'web/demo'), join(root, 'web/playground'), join(root, 'web/console'), join(root, 'web')], // these pages find ./client and ./common
+    rootDirs: [join(root, 'web/demo'), join(root, 'web/playground'), join(root, 'web/console'), join(root, 'games/words/web'), join(root, 'web')], // these pages find ./client and ./common
     paths: { react: [join(root, 'web/test/node_modules/@types/react/index.d.ts')] }, // the client's folder has none
   });
   assert.deepEqual(found.filter((error) => !older.has(relative(root, error.replace(/\.m?js:.*/s, '')))), []);
