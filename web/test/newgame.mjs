@@ -8,6 +8,7 @@ import { drawSlowly, launch } from './chromium.mjs';
 import { connect } from '../client/limpet.js';
 import { tradesInPlayground } from './playground.mjs';
 import { breakable, fitsAPhone, joinsAgain, reconnects, tap } from './starter.mjs';
+import { fits, openPhone } from './touch.mjs';
 import { consoleNamesPlayers, playgroundProposesJoins } from './world-tools.mjs';
 import { checkTypes, meet } from './world.mjs';
 
@@ -48,6 +49,7 @@ try {
     if (begun) await edit(page);
   } else {
     await takeTurns(page);
+    if (await page.$('#leave')) await comesBack();
   }
 } catch (err) {
   console.error(`FAILED: ${err.stack}`);
@@ -229,4 +231,31 @@ async function takeTurns(page) {
   assert.equal(await page.locator('#players li').count(), 2);
   bot.kill();
   await page.locator('#players .away').waitFor();
+}
+
+/** A game of turns waits for a player who has closed her page, and ends when she leaves it. */
+async function comesBack() {
+  const first = await openPhone(browser, url, errors), context = first.context();
+  await first.getByText('Waiting for a player').waitFor();
+  const [bob] = await Promise.all([context.waitForEvent('page'), first.getByText('Add a player').tap()]);
+  await first.getByText('Your turn').waitFor();
+  await first.getByLabel('Square 5').tap();
+  await bob.getByText('Your turn').waitFor();
+  await first.close();
+  await bob.locator('#players .away').waitFor();
+  await bob.getByLabel('Square 1').tap();
+
+  const returns = async () => {
+    const page = await context.newPage();
+    await page.goto(url);
+    for (const label of ['Square 5: X', 'Square 1: O']) await page.getByLabel(label).waitFor();
+    await page.getByText('Your turn').waitFor();
+    return page;
+  };
+  const second = await returns(), third = await returns();
+  await second.getByText('You are playing in another window').waitFor();
+  await fits(third, 'turns');
+  await Promise.all([third.waitForEvent('load'), third.getByText('Leave this game').tap()]);
+  await bob.getByLabel('Square 5: empty').waitFor();
+  await context.close();
 }

@@ -1,7 +1,6 @@
 package game
 
 import (
-	"slices"
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
@@ -11,19 +10,19 @@ const startTime, increment = 3 * time.Minute, 2 * time.Second
 
 func BlitzKind() rooms.Kind {
 	return rooms.Kind{
-		Name:   "blitz",
+		Name: "blitz", UserSeats: true, MaxMembers: 2,
 		New:    func() rooms.Handler { return &blitz{state: Blitz{Left: [2]time.Duration{startTime, startTime}}} },
 		Routes: []rooms.Route{rooms.OnJoin((*blitz).join), rooms.OnInput((*blitz).endTurn)},
 	}
 }
 
 type Blitz struct {
-	Users   []string         // by side
+	Players []rooms.MemberID // by side
 	Left    [2]time.Duration // by side, as of the start of this turn
 	Side    int              // whose turn it is
 	Running bool
 	Ends    time.Time // when that side runs out of time
-	Winner  string
+	Winner  rooms.MemberID
 }
 
 type blitz struct {
@@ -34,17 +33,12 @@ type blitz struct {
 func (b *blitz) State() any         { return &b.state }
 func (b *blitz) Shared() rooms.View { return &b.state }
 
-func (b *blitz) join(r rooms.Room, m rooms.Member, _ struct{}) error {
-	s := &b.state
-	if slices.Contains(s.Users, m.User()) {
-		return nil // the player is back
-	}
-	if len(s.Users) == 2 || m.User() == "" {
-		return rooms.Refuse("this game is for two signed-in players or guests")
-	}
-	s.Users = append(s.Users, m.User())
-	if len(s.Users) == 2 {
-		r.SetPrivate(true)
+func (b *blitz) join(r rooms.Room, _ rooms.Member, _ struct{}) error {
+	if r.Len() == 2 {
+		for player := range r.Members {
+			b.state.Players = append(b.state.Players, player.ID())
+		}
+		r.SetLocked(true) // whoever leaves now loses on time
 		b.runUntil(r, r.Now().Add(startTime))
 	}
 	return nil
@@ -54,7 +48,7 @@ type EndTurn struct{} // your move goes here
 
 func (b *blitz) endTurn(r rooms.Room, m rooms.Member, _ EndTurn) error {
 	s := &b.state
-	if !s.Running || m.User() != s.Users[s.Side] {
+	if !s.Running || m.ID() != s.Players[s.Side] {
 		return rooms.Refuse("it is not your turn")
 	}
 	s.Left[s.Side] = s.Ends.Sub(r.Now()) + increment
@@ -81,6 +75,6 @@ func (b *blitz) Timer(r rooms.Room, _ string) { b.finish(r, 1-b.state.Side) }
 func (b *blitz) finish(r rooms.Room, winner int) {
 	s := &b.state
 	s.Left[s.Side] = max(0, s.Ends.Sub(r.Now()))
-	s.Running, s.Winner = false, s.Users[winner]
+	s.Running, s.Winner = false, s.Players[winner]
 	r.StopTimer("clock")
 }

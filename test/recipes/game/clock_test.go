@@ -37,12 +37,12 @@ func TestClockRunsWhilePlayersAreAway(t *testing.T) {
 	ann, bob := w.Join("blitz/one", "ann", nil), w.Join("blitz/one", "bob", nil)
 	rt := ann.Room()
 	ann.Input(EndTurn{})
-	ann.Leave()
-	bob.Leave()
+	ann.StepAway()
+	bob.StepAway()
 	w.Advance(startTime + time.Second)
 	w.Join("blitz/one", "bob", nil).Input(EndTurn{})
 	rt.CrashFor(time.Minute, nil)
-	if s := roomtest.State[Blitz](rt); s.Running || s.Winner != "ann" || s.Left[1] != 0 {
+	if s := roomtest.State[Blitz](rt); s.Running || s.Winner != ann.ID() || s.Left[1] != 0 {
 		t.Errorf("got %+v, want that ann has won on time", s)
 	}
 }

@@ -1,6 +1,7 @@
 package game
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"time"
@@ -12,9 +13,8 @@ const maxOffers, offersPerUser, listedFor = 2000, 10, 7 * 24 * time.Hour
 
 // OffersKind lists offers of games while their creators are away. If two players accept at once, the first gets the match.
 //
-// An accepted offer stays for another week, so that its creator finds the match. For a lasting list of a player's games,
-// let begin send the match's name to both profiles. For more offers or visitors, give the kind more Names, such as one for
-// each game mode.
+// An accepted offer stays for another week, so that its creator finds the match. For more offers or visitors, give the kind
+// more Names, such as one for each game mode.
 func OffersKind() rooms.Kind {
 	return rooms.Kind{
 		Name: "offers", Names: []string{"all"}, MaxMembers: 1000,
@@ -116,9 +116,9 @@ func (o *offers) created(r rooms.Room, to string, sent Offer, _ any, err error) 
 // PostalKind is the match. Add your rules to it.
 func PostalKind() rooms.Kind {
 	return rooms.Kind{
-		Name: "postal", CreatedBy: rooms.Rooms,
+		Name: "postal", UserSeats: true, CreatedBy: rooms.Rooms,
 		New:    func() rooms.Handler { return &postal{} },
-		Routes: []rooms.Route{rooms.OnMessage((*postal).begin), rooms.OnJoin((*postal).join)},
+		Routes: []rooms.Route{rooms.OnMessage((*postal).begin)},
 	}
 }
 
@@ -131,12 +131,8 @@ func (p *postal) State() any { return p }
 
 func (p *postal) begin(r rooms.Room, from string, in Offer) (any, error) {
 	p.Terms = in
-	return nil, nil
-}
-
-func (p *postal) join(r rooms.Room, m rooms.Member, _ struct{}) error {
-	if m.User() != p.Terms.Creator && m.User() != p.Terms.Opponent {
-		return rooms.Refuse("this is not your game")
-	}
-	return nil
+	r.SetLocked(true)
+	_, err1 := rooms.SeatUser(r, in.Creator)
+	_, err2 := rooms.SeatUser(r, in.Opponent)
+	return nil, errors.Join(err1, err2)
 }

@@ -32,7 +32,7 @@ func kinds() []rooms.Kind {
 		Name: "name", CreatedBy: rooms.Rooms, KeepFor: rooms.ForEver,
 		New: func() rooms.Handler { return &name{} }, Routes: []rooms.Route{rooms.OnMessage((*name).claim)},
 	}, {
-		Name: "match", TickRate: 1,
+		Name: "match", TickRate: 1, UserSeats: true,
 		New:    func() rooms.Handler { return &match{state: Match{Active: map[rooms.MemberID]time.Time{}}} },
 		Routes: []rooms.Route{rooms.OnJoin((*match).join), rooms.OnInput((*match).move)},
 	}, {

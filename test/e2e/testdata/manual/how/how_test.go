@@ -80,8 +80,20 @@ func TestFriends(t *testing.T) {
 	bob.Input(AddFriend{"ann"})
 	expect("ann", map[string]bool{"bob": true})
 	expect("bob", map[string]bool{"ann": true})
-	w.Join("profile", "bob", nil).Leave() // a second tab has replaced the first
+	w.Join("profile", "bob", nil).Leave() // a second tab
+	expect("ann", map[string]bool{"bob": true})
+	bob.Leave()
 	expect("ann", map[string]bool{"bob": false})
+}
+
+func TestOneLogin(t *testing.T) {
+	k := kinds()[1]
+	k.UserSeats = true
+	w := roomtest.NewWorld(t, k)
+	first, second := w.Join("profile", "ann", nil), w.Join("profile", "ann", nil)
+	if code, _ := first.Ended(); code != "replaced" || !second.Member().Connected() {
+		t.Errorf("the first tab has got %q", code)
+	}
 }
 
 func TestWhisper(t *testing.T) {
@@ -99,7 +111,7 @@ func TestWhisper(t *testing.T) {
 
 func TestMatch(t *testing.T) {
 	w, _, _ := world(t)
-	w.Join("match/one", "ann", nil).Leave()
+	w.Join("match/one", "ann", nil).StepAway()
 	w.Join("match/one", "ann", nil) // she never moves
 	bob := w.Join("match/one", "bob", nil)
 	rt := w.Join("match/one", "cyd", Role{Coach: true}).Room()
