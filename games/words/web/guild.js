@@ -7,11 +7,11 @@ async function openDirectory() {
   const room = await client.join('guilds', 'all'), typed = $('enroll').guild;
   show('directory', room);
   const enroll = async (/** @type {string} */ name) => {
-    await profile.request({ type: 'JoinGuild', name });
+    await profile.request({ type: 'JoinGuild', Name: name });
     await openHall(name);
   };
   const search = async () => {
-    const { json: found } = await room.request({ type: 'Search', prefix: typed.value });
+    const { json: found } = await room.request({ type: 'Search', Prefix: typed.value });
     $('found').replaceChildren(...(found ?? []).map(({ Name: name, Size: size }) => element('li', {},
       element('span', {}, name, element('small', {}, size === 1 ? '1 player' : `${size} players`)), button('Join', () => enroll(name)))));
   };
@@ -30,12 +30,12 @@ async function openHall(name) {
     $('roster').replaceChildren(...[...given].map(([user, sum]) => {
       const row = element('li', {}, element('span', {}, nameOf(user), element('small', {}, `${user === leader ? 'Leader, gave' : 'Gave'} ${sum}`)));
       if (leader !== client.user) return row;
-      row.append(button('Award', () => room.request({ type: 'Award', user, gold: gold() })));
-      if (user !== leader) row.append(button('Expel', () => confirm(`Expel ${nameOf(user)}?`) && room.send({ type: 'Expel', user })));
+      row.append(button('Award', () => room.request({ type: 'Award', User: user, Gold: gold() })));
+      if (user !== leader) row.append(button('Expel', () => confirm(`Expel ${nameOf(user)}?`) && room.send({ type: 'Expel', User: user })));
       return row;
     }));
   });
-  $('deposit').onsubmit = action(() => profile.request({ type: 'Deposit', gold: gold() }));
+  $('deposit').onsubmit = action(() => profile.request({ type: 'Deposit', Gold: gold() }));
   $('quit').onclick = action(() => confirm('Leave this guild?') && room.leave());
   showChat(room);
 }
@@ -53,14 +53,14 @@ function showChat(room) {
 
   $('older').hidden = oldest === 1;
   $('older').onclick = action(async () => {
-    const older = (await room.request({ type: 'History', before: oldest })).json ?? [];
+    const older = (await room.request({ type: 'History', Before: oldest })).json ?? [];
     lines.prepend(...older.map((line) => row(line.User, line.Text)));
     lines.scrollTop = 0;
     oldest = older[0]?.N ?? 1;
     $('older').hidden = oldest === 1;
   });
   $('say').onsubmit = action(() => {
-    room.send({ type: 'Say', text: typed.value });
+    room.send({ type: 'Say', Text: typed.value });
     typed.value = '';
   });
 }

@@ -21,7 +21,7 @@ $('claim').onclick = action(async () => overlay.say(`You get ${(await profile.re
 
 $('challenge').user.value = query.get('challenge') ?? '';
 $('challenge').onsubmit = action(async () => {
-  const { json: name } = await profile.request({ type: 'Challenge', user: $('challenge').user.value.trim() });
+  const { json: name } = await profile.request({ type: 'Challenge', User: $('challenge').user.value.trim() });
   await openMatch(name);
 });
 

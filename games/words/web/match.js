@@ -27,7 +27,7 @@ export async function openMatch(name) {
   });
 
   $('play').onsubmit = action(async () => {
-    await room.request({ type: 'Play', word: word.value.trim().toLowerCase() });
+    await room.request({ type: 'Play', Word: word.value.trim().toLowerCase() });
     word.value = '';
   });
   $('nudge').onclick = action(() => room.send({ type: 'Nudge' }));
