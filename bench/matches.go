@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/limpet-games/limpet/bench/rooms"
@@ -55,18 +56,23 @@ func (m *matchRun) disconnect() {
 	}
 }
 
+// join enters a match, and tries again for as long as the server is only busy.
 func (m *matchRun) join(ctx context.Context, mode wire.Mode, match int) (*client.Room, error) {
-	room, err := m.players[match%matchesInUse].Join(ctx, mode, "match", fmt.Sprint(match), nil)
-	if err != nil {
-		return nil, fmt.Errorf("match %d: %w", match, err)
+	for {
+		room, err := m.players[match%matchesInUse].Join(ctx, mode, "match", fmt.Sprint(match), nil)
+		if err == nil {
+			return room, room.Ready(ctx)
+		}
+		if !slices.Contains([]wire.Code{wire.CodeBusy, wire.CodeTimeout, wire.CodeUnavailable}, wire.CodeOf(err).Code) || cluster.Sleep(ctx, time.Second) != nil {
+			return nil, fmt.Errorf("match %d: %w", match, err)
+		}
 	}
-	return room, room.Ready(ctx)
 }
 
 func (m *matchRun) compareMemory(ctx context.Context, count int) error {
 	err := inParallel(ctx, matchesInUse, func(ctx context.Context, n int) (err error) {
 		if m.players[n], err = client.Dial(ctx, client.Config{URLs: m.cluster.URLs(), Guest: client.NewGuest}); err == nil {
-			_, err = m.join(ctx, wire.ModeCreate, n)
+			_, err = m.join(ctx, wire.ModeJoinOrCreate, n)
 		}
 		return err
 	})
@@ -79,7 +85,7 @@ func (m *matchRun) compareMemory(ctx context.Context, count int) error {
 	}
 	m.progress.line("beginning %d more matches", count-matchesInUse)
 	err = inParallel(ctx, count-matchesInUse, func(ctx context.Context, n int) error {
-		room, err := m.join(ctx, wire.ModeCreate, matchesInUse+n)
+		room, err := m.join(ctx, wire.ModeJoinOrCreate, matchesInUse+n)
 		if err != nil {
 			return err
 		}
