@@ -67,9 +67,8 @@ type Caller struct {
 	room     rooms.Room
 	watcher  Watcher
 	survived Survivor
-	after    func() // see AfterReturn
-	tables   gametable.Source
-	pinned   gametable.Set // what the running call has read from tables, or nil
+	after    func()     // see AfterReturn
+	tables   *tableView // nil without a source
 
 	poisoned poison.ID // the current or last call
 	depth    int32     // nesting depth of calls
@@ -80,6 +79,19 @@ type Caller struct {
 	action    Action                   // being handled; it stays if the room fails
 	cooldowns *cooldown.Table          // nil unless an action has failed recently
 	senders   map[wire.MemberID]sender // of members, because decoding the claims for each input would allocate
+}
+
+// tableView is a room's access to the program's tables.
+type tableView struct {
+	source gametable.Source
+	pinned gametable.Set // what the running call has read, or nil
+}
+
+func viewOf(source gametable.Source) *tableView {
+	if source == nil {
+		return nil
+	}
+	return &tableView{source: source}
 }
 
 // Config configures a Caller. All fields but Room may be nil.
@@ -94,7 +106,7 @@ type Config struct {
 // New returns a caller whose Game has yet to be made.
 func New(e *env.Env, members *member.Roster, cfg Config) Caller {
 	return Caller{
-		env: e, members: members, room: cfg.Room, watcher: cfg.Watcher, survived: cfg.Survived, cooldowns: cfg.Cooldowns, tables: cfg.Tables,
+		env: e, members: members, room: cfg.Room, watcher: cfg.Watcher, survived: cfg.Survived, cooldowns: cfg.Cooldowns, tables: viewOf(cfg.Tables),
 		Poison: poison.NewList(e.Kind.Durability.Journaled(), members, &e.Commit),
 	}
 }
@@ -121,11 +133,11 @@ func (c *Caller) Tables() gametable.Set {
 	case c.tables == nil:
 		return gametable.Values{}
 	case c.depth == 0:
-		return c.tables.Tables()
-	case c.pinned == nil:
-		c.pinned = c.tables.Tables()
+		return c.tables.source.Tables()
+	case c.tables.pinned == nil:
+		c.tables.pinned = c.tables.source.Tables()
 	}
-	return c.pinned
+	return c.tables.pinned
 }
 
 // Recovers reports whether the handler is a rooms.Recoverer.
@@ -187,7 +199,9 @@ func (c *Caller) Guard() {
 	if c.depth > 0 {
 		return
 	}
-	c.pinned = nil
+	if c.tables != nil {
+		c.tables.pinned = nil
+	}
 	v := recover()
 	switch {
 	case c.watcher != nil && !c.watcher.End():

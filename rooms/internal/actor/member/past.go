@@ -16,10 +16,12 @@ const (
 	maxDeparted = 256
 )
 
-// past holds the records of removed members, which keep their tokens from resuming.
+// past holds the records of removed members and of replaced clients, which keep their tokens from resuming.
 type past struct {
 	kicked   []checkpoint.Kicked
 	departed []checkpoint.Departed
+
+	takenOver map[wire.MemberID]bool // members that a new client has taken over in this instance; not saved
 }
 
 // get returns the records of p, which may be nil.

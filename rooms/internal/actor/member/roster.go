@@ -31,9 +31,8 @@ type Roster struct {
 	away      awayList
 	past      *past // nil until needed
 
-	tabs      map[string][]*Member   // the members of each user; nil until needed
-	takenOver map[wire.MemberID]bool // members that a new client has taken over in this instance; nil until needed
-	named     func(string) bool      // see WatchNames; may be nil
+	tabs  map[string][]*Member // the members of each user; nil until needed
+	named func(string) bool    // see WatchNames; may be nil
 }
 
 // Transit holds the members that are on their way to and from other rooms.
@@ -75,7 +74,7 @@ func (r *Roster) Remove(m *Member) {
 	r.holes++
 	r.noteTab(m)
 	delete(r.byID, m.WireID)
-	delete(r.takenOver, m.WireID)
+	delete(r.past.get().takenOver, m.WireID)
 	r.Out.ForgetGap(m.WireID)
 	r.endAbsence(m)
 	m.detach()
@@ -169,10 +168,11 @@ func (r *Roster) SetHolder(m *Member, gen wire.Generation, i wire.Instance, clai
 
 // NoteTakenOver records that another client than its previous one has taken m.
 func (r *Roster) NoteTakenOver(m *Member) {
-	if r.takenOver == nil {
-		r.takenOver = map[wire.MemberID]bool{}
+	p := r.ownPast()
+	if p.takenOver == nil {
+		p.takenOver = map[wire.MemberID]bool{}
 	}
-	r.takenOver[m.WireID] = true
+	p.takenOver[m.WireID] = true
 }
 
 // Decide gathers what the room knows about an attach's member for membership.Decide. It changes nothing.
@@ -191,7 +191,7 @@ func (r *Roster) Decide(a *peer.Attach) membership.Decision {
 	if m := r.byID[a.Member]; m != nil {
 		f.Member = &membership.Member{
 			Instance: m.Instance, Generation: m.Gen, Proved: m.Proved,
-			Newcomer: r.Transit.In.IsNewcomer(m.WireID), TakenOver: r.takenOver[m.WireID], InTransit: m.InTransit(),
+			Newcomer: r.Transit.In.IsNewcomer(m.WireID), TakenOver: r.past.get().takenOver[m.WireID], InTransit: m.InTransit(),
 			Elsewhere: m.HasConnection() && m.Conn != a.Conn, Played: m.Applied > 0,
 		}
 	}

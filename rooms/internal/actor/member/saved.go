@@ -99,7 +99,7 @@ func (r *Roster) Restore(b *checkpoint.Body) error {
 	r.restoreSeats(b.Seats)
 	r.restoreJoins(b.Joins)
 	if len(b.Kicked)+len(b.Departed) > 0 {
-		r.past = &past{checkpoint.Newest(b.Kicked, maxKicked), checkpoint.Newest(b.Departed, maxDeparted)}
+		r.past = &past{kicked: checkpoint.Newest(b.Kicked, maxKicked), departed: checkpoint.Newest(b.Departed, maxDeparted)}
 		for i, k := range r.past.kicked {
 			r.past.kicked[i].Text = stream.Reason(k.Text)
 		}
