@@ -110,6 +110,8 @@ func TestSeesSaysWhatIsWrong(t *testing.T) {
 		{tallyKind(), &cardTable{}, "kind tally shares no state"},
 		{cardKind(nil), cardTable{}, "want a pointer to a struct"},
 		{cardKind(nil), &struct{ Pile int }{}, "Pile has type int, which does not match the room's state"},
+		{cardKind(nil), &struct{ Hand []string }{}, "Hand is an Own or a Near in only one"},
+		{cardKind(nil), &struct{ Pile rooms.Own[[]string] }{}, "Pile is an Own or a Near in only one"},
 	} {
 		wantReport(t, c.says, func(t roomtest.T) { roomtest.New(t, c.kind).Join("ann", nil).Sees(c.to) })
 	}

@@ -1,9 +1,11 @@
 package statesync
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"reflect"
+	"slices"
 	"strconv"
 	"time"
 	"unsafe"
@@ -17,6 +19,9 @@ func (p *Plan) Fill(to any, c *Client, member uint64) error {
 	v := reflect.ValueOf(to)
 	if !v.IsValid() || v.Type() != p.view || v.IsNil() {
 		return fmt.Errorf("cannot decode state into %T: want %v", to, p.view)
+	}
+	if err := cmp.Or(checkApart(p.all, c.alone.form), checkApart(p.alone, c.all.form)); err != nil {
+		return err
 	}
 	v.Elem().SetZero()
 	at := v.UnsafePointer()
@@ -49,6 +54,20 @@ func (p *Plan) Fill(to any, c *Client, member uint64) error {
 				v.Set(reflect.MakeMap(s.rows.goType))
 				v.SetMapIndex(reflect.ValueOf(member).Convert(s.rows.goType.Key()), entry)
 			}
+		}
+	}
+	return nil
+}
+
+// checkApart returns an error if a field is shown to all members in one of two forms, and to each alone in the other. It would
+// stay zero, and so look hidden. Either form may be nil.
+func checkApart(declared, sent *form) error {
+	if declared == nil || sent == nil {
+		return nil
+	}
+	for _, f := range declared.fields {
+		if slices.ContainsFunc(sent.fields, func(g *form) bool { return g.name == f.name }) {
+			return fmt.Errorf("%s is an Own or a Near in only one of this type and the room's state", f.path)
 		}
 	}
 	return nil
