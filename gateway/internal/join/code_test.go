@@ -26,9 +26,10 @@ func TestCreationSkipsCodesThatAreTaken(t *testing.T) {
 		step := p.First(time.Time{})
 		for step.Do != Finish {
 			var o Outcome
-			if step.Do == CheckCodes {
+			switch step.Do {
+			case CheckCodes:
 				o.Result = c.kind
-			} else if step.Do == Attach {
+			case Attach:
 				if tried = append(tried, step.Lookup.Room); len(tried) <= c.taken {
 					o = Outcome{Result: Rejected, Err: wire.Refuse(wire.CodeRoomExists, "")}
 				}

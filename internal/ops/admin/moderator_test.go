@@ -27,7 +27,7 @@ import (
 // notForModerators has the paths below /v1/ of all routes that are not in moderatorRoutes, by method.
 var notForModerators = map[string]string{
 	"GET": `aside changes cluster drain failed fleet health history leaderboards loss maintenance player/logins rebalance restart
-		room room/here room/state room/state/member saved saved/room secrets server status trends`,
+		room room/here room/state room/state/member saved saved/room secrets server status tables trends`,
 	"POST": `accept-loss close confirm delete-user drain drain/cancel failed/discard failed/force failed/retry maintenance move notice
 		player/sign-out put-back query rebalance restart rollout saved/remove secrets server/rollback set-aside stop test-alert verdict
 		data/apply data/bring-back data/copies data/export data/export-user data/import data/plan data/record data/scan`,

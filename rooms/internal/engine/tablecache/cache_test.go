@@ -80,7 +80,7 @@ func (r *rig) start(kinds ...rooms.Kind) {
 		defer r.mu.Unlock()
 		return r.doubt
 	}})
-	go r.Run(r.t.Context())
+	go func() { _ = r.Run(r.t.Context()) }() // it returns no error
 }
 
 // restart gives the room its next claim, as an edit does before it saves.
