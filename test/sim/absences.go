@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/limpet-games/limpet/client"
@@ -37,6 +38,8 @@ func handOf(user string) string { return "hand of " + user + "." }
 
 func (g *nook) State() any         { return &g.state }
 func (g *nook) Shared() rooms.View { return &g.state }
+
+func (g *nook) Start(rooms.Room, rooms.Start) { g.w.starts.Add(1) }
 
 func (g *nook) seat(r rooms.Room, in SeatGuest) (rooms.MemberID, error) {
 	m, err := rooms.SeatUser(r, in.User)
@@ -83,8 +86,9 @@ const (
 
 // absences has users come and go in a locked room that unloads between their visits. One has been seated by the game.
 type absences struct {
-	s    *simulation
-	kind rooms.Kind
+	s      *simulation
+	kind   rooms.Kind
+	starts atomic.Int32 // of the room
 }
 
 func newAbsences(s *simulation, r random) workload {
@@ -127,13 +131,23 @@ func (w *absences) run(ctx context.Context, r random) {
 		})
 	}
 	wg.Wait()
+	w.verifySleep()
 	w.verifyDeletion(r, users)
+}
+
+// verifySleep checks that nothing keeps starting the room once its users are away. A crash may have left a reminder.
+func (w *absences) verifySleep() {
+	w.s.awaitCalm()
+	time.Sleep(30 * time.Second)
+	before := w.starts.Load()
+	time.Sleep(45 * time.Second)
+	if n := w.starts.Load() - before; n > 1 {
+		w.s.failf(nookRoom, "has started %d times while its users were away", n)
+	}
 }
 
 // verifyDeletion deletes a user while her room is only in the store.
 func (w *absences) verifyDeletion(r random, users []string) {
-	w.s.awaitCalm()
-	time.Sleep(time.Minute)
 	if res := w.s.retry(r, http.MethodDelete, "/api/v1/users/"+users[1], "", ""); !res.ok() {
 		w.s.failf(users[1], "the deletion was answered %s", res)
 	}

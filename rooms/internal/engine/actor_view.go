@@ -18,7 +18,7 @@ type actorView struct{ *actor.Room }
 
 func (r *room) view() actorView { return actorView{r.actor} }
 
-func (a actorView) Len() int                              { return a.Roster().Len() }
+func (a actorView) Active() int                           { return a.Roster().Active() }
 func (a actorView) Member(id rooms.MemberID) rooms.Member { return a.API().Member(id) }
 func (a actorView) IsNewcomer(id wire.MemberID) bool      { return a.Roster().Transit.In.IsNewcomer(id) }
 func (a actorView) HasRedirects() bool                    { return a.Roster().HasRedirects() }

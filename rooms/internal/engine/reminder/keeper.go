@@ -57,7 +57,7 @@ func startAt(n actor.Needs) (at time.Time, needed bool) {
 type Room interface {
 	Needs() actor.Needs
 	Clock(now time.Time) time.Time
-	Len() int
+	Active() int // the members that are connected, or whose grace periods have to end
 }
 
 // Instance is an instance of a durable room. A Keeper does not retain it, so that an idle room stays small.
@@ -135,7 +135,7 @@ func (k *Keeper) Wait(ctx context.Context) error { return k.write.Wait(ctx) }
 // wait, or nil.
 func (k *Keeper) Unload(in Instance) *Pending {
 	needs := in.Room.Needs()
-	if _, needed := startAt(needs); !needed && in.Room.Len() == 0 {
+	if _, needed := startAt(needs); !needed && in.Room.Active() == 0 {
 		return nil
 	}
 	write := in.Writer.Put(in.unloaded(needs.StoredAlarm))
@@ -153,11 +153,11 @@ func (k *Keeper) Unloaded(in Instance) {
 }
 
 // unloaded returns the reminder of an unloading room, for its next work or the given alarm, which may be zero. A room with
-// members is expected to start elsewhere before that. If none of them returns, the reminder starts it, so that their
+// active members is expected to start elsewhere before that. If none of them returns, the reminder starts it, so that their
 // grace periods end.
 func (in Instance) unloaded(alarm time.Time) snapshot.Reminder {
 	rem, now := Last(*in.Claim), in.Writer.now()
-	if in.Room.Len() > 0 {
+	if in.Room.Active() > 0 {
 		rem.At = now.Add(Ahead)
 		return rem
 	}

@@ -52,7 +52,7 @@ type emptyRoom struct{ needs actor.Needs }
 
 func (r *emptyRoom) Needs() actor.Needs            { return r.needs }
 func (r *emptyRoom) Clock(now time.Time) time.Time { return now }
-func (r *emptyRoom) Len() int                      { return 0 }
+func (r *emptyRoom) Active() int                   { return 0 }
 
 type waker struct{ woken atomic.Bool }
 
