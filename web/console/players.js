@@ -120,7 +120,7 @@ async function showBans(only) {
 /** @param {string} user */
 async function kick(user) {
   const who = await described(user);
-  const answer = await ask({ title: `Kick ${who} from all rooms?`, text: 'The player loses their seat in every room, but can rejoin.', ok: 'Kick', bad: true,
+  const answer = await ask({ title: `Kick ${who} from all rooms?`, text: 'The player is removed from every room, but can rejoin. Seats in kinds with UserSeats are kept.', ok: 'Kick', bad: true,
     fields: [{ label: 'reason, shown to the player', value: 'removed by the operators', most: 256 }] });
   if (answer && await act('', async () => {
     const done = await post('/v1/player/kick', { user, reason: answer[0] });

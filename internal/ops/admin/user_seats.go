@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/limpet-games/limpet/internal/ops/api"
@@ -27,6 +28,9 @@ func (s *server) freeSeats(ctx context.Context, kinds []string, a *api.UserDelet
 			for _, found := range page.Rooms {
 				if err := s.freeSeat(ctx, found); err != nil {
 					return inRoom(found.Room, err)
+				}
+				if !slices.Contains(a.Unseated, found.Room) {
+					a.Unseated = append(a.Unseated, found.Room)
 				}
 			}
 			for _, f := range page.Failed {

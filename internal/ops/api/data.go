@@ -148,7 +148,7 @@ type ScanOrder struct {
 	Field    string `json:"field,omitempty"`
 	States   bool   `json:"states,omitempty"` // return the states too
 	Mentions string `json:"mentions,omitempty"`
-	SeatsOf  string `json:"seats_of,omitempty"` // a user, whose member in each room of Kind is returned as Exported.Found
+	SeatsOf  string `json:"seats_of,omitempty"` // a user, whose member in each room is returned as Exported.Found
 	After    string `json:"after,omitempty"`    // Next of the previous page
 }
 
@@ -210,12 +210,13 @@ type UserData struct {
 
 // UserDeletion is the progress of a deletion, which continues until it is done.
 type UserDeletion struct {
-	User    string   `json:"user"`
-	Done    bool     `json:"done"`
-	Waiting string   `json:"waiting,omitempty"` // why it is not done
-	Erased  []string `json:"erased"`            // the user's own rooms that this request has found
-	Told    []string `json:"told"`              // the global rooms that have handled rooms.UserDeleted
-	Unknown bool     `json:"unknown,omitempty"` // there was nothing to delete; see UserStatus
+	User     string   `json:"user"`
+	Done     bool     `json:"done"`
+	Waiting  string   `json:"waiting,omitempty"`  // why it is not done
+	Erased   []string `json:"erased"`             // the user's own rooms that this request has found
+	Told     []string `json:"told"`               // the global rooms that have handled rooms.UserDeleted
+	Unseated []string `json:"unseated,omitempty"` // the rooms in which this request has freed a seat of the user
+	Unknown  bool     `json:"unknown,omitempty"`  // there was nothing to delete; see UserStatus
 
 	// Scans has the ScanPage.Next of each kind in which a host has looked for the user's seats.
 	Scans map[string]string `json:"-"`

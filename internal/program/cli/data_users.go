@@ -46,18 +46,40 @@ func (d *dataCommand) mentions(ctx context.Context, operands []string) error {
 	return d.reader().Scan(ctx, api.ScanOrder{Mentions: operands[0]}, d.printFound)
 }
 
+// seatsOf returns the stored rooms of which a user is a member, except for the known ones.
+func (d *dataCommand) seatsOf(ctx context.Context, user string, known []string) (seats []string) {
+	for order := (api.ScanOrder{SeatsOf: user}); ; {
+		page, err := admin.ScanStates.Call(ctx, &d.Client, order)
+		if err != nil {
+			d.notef("failed to look for the user's seats: %v", err)
+		}
+		for _, r := range page.Rooms {
+			if !slices.Contains(known, r.Room) && !slices.Contains(seats, r.Room) {
+				seats = append(seats, r.Room)
+			}
+		}
+		if order.After = page.Next; order.After == "" {
+			return seats
+		}
+	}
+}
+
 func (d *dataCommand) deleteUser(ctx context.Context, operands []string) (err error) {
 	user := operands[0]
 	// A user with a broken room cannot be exported, but the deletion can wait for that room.
 	found, err := admin.ExportUser.Call(ctx, &d.Client, api.UserOrder{User: user})
 	has := slices.AppendSeq(slices.Sorted(maps.Keys(found.Rooms)), maps.Keys(found.Global))
 	played := slices.ContainsFunc(found.History, func(e api.Event) bool { return e.What != history.Order })
+	seemsUnknown := len(has) == 0 && !played && !d.force
+	if err == nil && !d.noScan && (d.dryRun || seemsUnknown) {
+		has = append(has, d.seatsOf(ctx, user, has)...)
+	}
 	switch {
 	case err != nil && d.dryRun:
 		return err
 	case err != nil:
 		d.notef("failed to list the user's data: %v", err)
-	case len(has) == 0 && !played && !d.force:
+	case seemsUnknown && len(has) == 0:
 		return fmt.Errorf("no data of %q was found%s; --force deletes anyway", user, userHint(user))
 	case d.dryRun:
 		return d.say(d.std.Out, map[string][]string{"rooms": append([]string{}, has...)}, func() error {
@@ -96,6 +118,9 @@ func (d *dataCommand) deleteUser(ctx context.Context, operands []string) (err er
 		}
 		for _, room := range result.Erased {
 			text.WriteString("erased " + room + "\n")
+		}
+		for _, room := range result.Unseated {
+			text.WriteString("freed a seat in " + room + "\n")
 		}
 		text.WriteString("told " + counted(len(result.Told), "global room") + "\n")
 		for _, room := range result.Mentions {

@@ -113,6 +113,15 @@ func TestStepAwayIsConfirmedOnceDurableAndAgainOnAResume(t *testing.T) {
 	}
 }
 
+func TestRoomKnowsHowLongAUserHasBeenAway(t *testing.T) {
+	st := withAnn(t)
+	st.PortDown(st.now, st.a)
+	st = st.again(st.saves(), &script{}, func(c *Config) { c.Time = st.now.Add(48 * time.Hour) })
+	if away := st.members.Infos(1)[0].Away; away != (48 * time.Hour).Seconds() {
+		t.Errorf("she has been away for %v s", away)
+	}
+}
+
 func TestExpelledUserKeepsHerSeat(t *testing.T) {
 	st := withAnn(t)
 	st.Expel(st.now, annsSeat, "cool down")

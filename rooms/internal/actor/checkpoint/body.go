@@ -75,7 +75,8 @@ type Body struct {
 
 	PastUsers []PastUser `cbor:"133,keyasint,omitempty"`
 
-	Seated uint64 `cbor:"150,keyasint,omitempty"` // see package userseat
+	Seated   uint64 `cbor:"150,keyasint,omitempty"` // see package userseat
+	Absences []byte `cbor:"151,keyasint,omitempty"` // see member.Roster.AppendAbsences
 
 	RTTs []RTT `cbor:"80,keyasint,omitempty"`
 

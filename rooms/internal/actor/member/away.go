@@ -137,7 +137,7 @@ func (r *Roster) endAbsence(m *Member) {
 
 // MoveGraces replaces the start of each grace period with the result of f, which must keep their order.
 func (r *Roster) MoveGraces(f func(since time.Time) time.Time) {
-	for a := r.away.first; a != nil; a = a.next {
+	for a := r.away.first; a != nil && !a.lasts; a = a.next {
 		a.since = f(a.since)
 	}
 }

@@ -155,10 +155,16 @@ func (p *Part) Released(m *member.Member) (released, saved bool) {
 func (p *Part) Forget(id wire.MemberID) { delete(p.seats, id) }
 
 // Save implements part.Part.
-func (p *Part) Save(b *checkpoint.Body) { b.Seated = p.seated }
+func (p *Part) Save(b *checkpoint.Body) {
+	b.Seated = p.seated
+	if b.Live == nil { // which has them otherwise
+		b.Absences = p.members.AppendAbsences(nil)
+	}
+}
 
 // Restore implements part.Part.
 func (p *Part) Restore(b *checkpoint.Body) error {
 	p.seated = b.Seated
+	p.members.RestoreAbsences(b.Absences)
 	return nil
 }

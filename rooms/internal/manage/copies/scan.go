@@ -50,7 +50,7 @@ type dataScan struct {
 // Scan implements api.Data.
 func (d *Reader) Scan(ctx context.Context, o api.ScanOrder) (_ api.ScanPage, err error) {
 	s := &dataScan{Reader: d, order: o, page: api.ScanPage{Rooms: []api.Exported{}, Failed: []api.FailedRoom{}}}
-	if o.Mentions == "" {
+	if o.Kind != "" || o.Mentions+o.SeatsOf == "" {
 		if s.kind, err = d.Kind(o.Kind); err != nil {
 			return s.page, err
 		}
@@ -148,13 +148,13 @@ func (s *dataScan) examine(id wire.RoomID, l snapshot.LoadResult) (found api.Exp
 	if found.Room = string(id); l.Err != nil {
 		return found, false, l.Err
 	}
+	if s.order.SeatsOf != "" {
+		found.Found, err = seatOf(id.Kind(), l, s.order.SeatsOf)
+		return found, found.Found != "", err
+	}
 	if s.kind == nil {
 		ok, err = s.mentions(id, l, s.order.Mentions)
 		return found, ok, err
-	}
-	if s.order.SeatsOf != "" {
-		found.Found, err = seatOf(s.kind.Name, l, s.order.SeatsOf)
-		return found, found.Found != "", err
 	}
 	found.Version = s.kind.StateVersion
 	form := AsDocument()

@@ -126,6 +126,8 @@ func (x *expulsion) run(now time.Time, l engine.Loop) (awaits engine.Await, _ er
 		kept, ok := a.Expel(now, m.ID, reason)
 		if inTransit {
 			x.inTransit = true
+		} else if staysAway := !m.Connected && a.Roster().Has(m.ID); ok && staysAway { // on a seat of her own
+			awaits = engine.Durable(kept)
 		} else if ok {
 			x.expelled, awaits = true, engine.Durable(kept)
 			l.Log().Info().Uint64("member", uint64(m.ID)).Str("user", m.User).Str("reason", reason).Msg("operator expelled a member")
