@@ -83,7 +83,7 @@ export const fromBytes = (b) => decodeText(b).replace(/^\ufeff/, '');
 export class Payload {
   constructor(bytes, fields) { this.bytes = bytes; Object.assign(this, fields); }
   get text() { return fromBytes(this.bytes); }
-  get json() { return parseJSON(this.text); }
+  get json() { return this.bytes.length === 0 ? undefined : parseJSON(this.text); }
 }
 
 // Frames that a client sends.

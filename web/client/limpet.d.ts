@@ -194,7 +194,7 @@ export interface JoinOptions<D = Data> {
 export interface Payload<M = any> {
   readonly bytes: Uint8Array;
   readonly text: string;
-  /** Parsed on every access. */
+  /** Parsed on every access. It is undefined without data, as in an empty response. */
   readonly json: M;
   readonly epoch: number;
 }
