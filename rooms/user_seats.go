@@ -7,8 +7,8 @@ import "fmt"
 //
 // The member is disconnected, and the game can fill its entries of [Own] fields at once. When
 // she joins, she gets that seat: neither [OnJoin] nor [OnAdmit] runs, and [Dropper.Back] is
-// called. SeatUser ignores the room's lock. It returns [ErrFull] if no seat is free, and a
-// [*Refusal] if user is empty or too long.
+// called. SeatUser ignores the room's lock. It returns a [*Refusal] if user is empty or too
+// long, or if no seat is free; errors.Is then finds [ErrFull].
 //
 // Limpet does not check that the user exists. Until she has come, a message from this room
 // does not create her [UserRoom].

@@ -34,6 +34,9 @@ func (x *explorer) invent(s *step, v fresh, rt *Room, long bool) {
 	if len(x.Words) > 0 {
 		f.words = append(f.words, x.Words)
 	}
+	if codes := x.codes(); len(codes) > 0 {
+		f.words = append(f.words, codes)
+	}
 	if rt != nil {
 		f.limits = limitsOf(rt.kind)
 	}
@@ -42,6 +45,16 @@ func (x *explorer) invent(s *step, v fresh, rt *Room, long bool) {
 	if s.encode(); f.wasOdd {
 		s.value = reflect.Value{}
 	}
+}
+
+// codes returns the names of the rooms whose kinds have codes, which players may type into an input.
+func (r *run) codes() (all []string) {
+	for _, rt := range r.w.rooms {
+		if rt.kind.Codes && !rt.ended() {
+			all = append(all, rt.id().Name())
+		}
+	}
+	return all
 }
 
 // encode sets s.data from s.value. What a client could not send becomes an empty object.

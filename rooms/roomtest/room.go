@@ -246,9 +246,14 @@ func State[T any](rt *Room) *T {
 func (rt *Room) Len() int { return rt.actor.Roster().Len() }
 
 // Players returns the room's members, including disconnected ones. An invariant of [Fuzz] can
-// check with them what each player sees.
+// check with them what each player sees. A user whom [rooms.SeatUser] has seated is missing
+// until she joins, and one who has returned to her seat is there as her latest Player.
 func (rt *Room) Players() []*Player {
-	return slices.DeleteFunc(slices.Clone(rt.players), func(p *Player) bool { return p.Member() == nil })
+	latest := map[wire.MemberID]*Player{}
+	for _, p := range rt.players {
+		latest[p.id] = p
+	}
+	return slices.DeleteFunc(slices.Clone(rt.players), func(p *Player) bool { return p.Member() == nil || latest[p.id] != p })
 }
 
 // Labels returns the room's labels. The caller must not modify them.

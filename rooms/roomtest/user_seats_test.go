@@ -42,9 +42,6 @@ func (g *seatedCards) join(_ rooms.Room, m rooms.Member, _ struct{}) error {
 
 func (g *seatedCards) invite(r rooms.Room, in InviteUser) (rooms.MemberID, error) {
 	m, err := rooms.SeatUser(r, in.User)
-	if errors.Is(err, rooms.ErrFull) {
-		err = rooms.Refuse("full")
-	}
 	if err != nil {
 		return 0, err
 	}
@@ -151,6 +148,9 @@ func TestNewestTabHasTheSeat(t *testing.T) {
 				t.Errorf("an earlier tab has ended with %q", code)
 			}
 		}
+		if players := third.Room().Players(); len(players) != 1 || players[0] != third {
+			t.Errorf("the room has %d players", len(players))
+		}
 		wantSeen(t, third.Room(), "join ann, dropped ann, back ann")
 	})
 }
@@ -198,9 +198,9 @@ func TestGameSeatsAUserWhoHasNotCome(t *testing.T) {
 		if same, _ := invite("bob"); err != nil || same != id || hasInbox() {
 			t.Errorf("bob is %d and then %d, or his name has created a room: %v", id, same, err)
 		}
-		for _, user := range []string{"cyd", "", strings.Repeat("x", 200)} {
-			if _, err := invite(user); err == nil {
-				t.Errorf("%q has a seat", user)
+		for user, want := range map[string]string{"cyd": "the room is full", "": "no such user", strings.Repeat("x", 200): "no such user"} {
+			if _, err := invite(user); !strings.Contains(fmt.Sprint(err), want) {
+				t.Errorf("%q: got %v, want %q", user, err, want)
 			}
 		}
 		wantCard(t, w.Join("cards/1", "bob", nil), id, "bob")

@@ -113,6 +113,10 @@ func (w *World) Advance(d time.Duration) {
 // as a backend does with "public".
 func (w *World) Room(id string) *Room {
 	w.t.Helper()
+	if kind, name, _ := strings.Cut(id, "/"); w.kinds[kind].Codes {
+		name, _ = roomcode.Parse(name)
+		id = kind + "/" + name
+	}
 	if rt := w.byID[wire.RoomID(id)]; rt != nil {
 		return rt
 	}

@@ -37,13 +37,19 @@ func (h *handlerRoom) SeatUser(user string) (rooms.Member, error) {
 	case user == "" || len(user) > wire.MaxUserLen || !utf8.ValidString(user) || r.seating.CheckOwner(user) != nil:
 		return nil, rooms.Refuse("no such user can have a seat here")
 	case r.seating.CheckSeatFree() != nil:
-		return nil, rooms.ErrFull
+		return nil, noSeatError{}
 	}
 	m := r.members.New(r.rare.seats.NewID(user), member.NewIdentity(user, nil, ""))
 	r.members.Add(m)
 	r.setAway(m)
 	return m, nil
 }
+
+// noSeatError is rooms.ErrFull as a refusal, which a route can return to its player.
+type noSeatError struct{}
+
+func (noSeatError) Error() string     { return rooms.ErrFull.Error() }
+func (e noSeatError) Unwrap() []error { return []error{rooms.ErrFull, rooms.Refuse(e.Error())} }
 
 // offerUserSeat is OfferSeat for a join whose user has the seat m.
 func (r *Room) offerUserSeat(p Port, m *member.Member, a *peer.Attach) reason.Code {
