@@ -18,9 +18,10 @@ import (
 
 func main() {
 	r := prometheus.NewRegistry()
+	table := rooms.NewTable("t", func() (v struct{ N int }) { return v })
 	_, err := manage.New(manage.Config{Engine: engine.Config{
 		Node: "a#1", Addr: "127.0.0.1:1", Mesh: link.New(link.Config{Self: "a#1", Cluster: "c"}), Metrics: r, Log: zerolog.Nop(),
-		Store: struct{ snapshot.Store }{}, Kinds: []rooms.Kind{{Name: "k", New: func() rooms.Handler { return rooms.Base{} }}},
+		Store: struct{ snapshot.Store }{}, Kinds: []rooms.Kind{{Name: "k", New: func() rooms.Handler { return rooms.Base{} }}, table.Kind()},
 	}})
 	if err != nil {
 		log.Fatal(err)
