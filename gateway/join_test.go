@@ -212,7 +212,7 @@ func TestJoinRefusals(t *testing.T) {
 			}
 			p := n.connect()
 			p.send(wire.Join{Ref: 3, Mode: wire.ModeJoin, Kind: "chat", Name: "r1"})
-			for range join.MaxAttempts {
+			for range 1 + join.MaxAttempts { // the first only corrects what the gateway remembers
 				h.nextAttach().refuse(wire.Refuse(wire.CodeNone, ""))
 			}
 			p.nextError(wire.CodeUnavailable)

@@ -21,6 +21,7 @@ type approach struct {
 	failures int              // toward MaxAttempts
 	before   wire.Incarnation // of the last room that was found before the current attempt, or 0
 	refusals refusals
+	hurried  bool // an attempt has followed without a pause; see wasOutdated
 }
 
 func (a *approach) matchmakes() bool { return a.lookup.Mode == wire.ModeAny }
@@ -47,12 +48,21 @@ func (a *approach) mayRetry(o Outcome) bool {
 	return o.Result == CreatorFirst
 }
 
+// wasOutdated reports whether a join by name has failed for the first time, and only because its room has left the host that
+// the gateway remembered. So it is after each unloading, and a pause would not help.
+func (a *approach) wasOutdated(r Result) bool {
+	return (r == NotThere || r == RoomLeft) && !a.matchmakes() && a.failures == 0 && !a.hurried
+}
+
 // retry returns the step that follows a failed attempt of the current approach, or else the error that ends the approach.
 func (p *Plan) retry(o Outcome) (Step, *wire.Error) {
 	a, last := p.current(), o.Err
 	switch {
 	case p.expired:
 		return Step{}, errTimeout
+	case !p.request.Resumes && a.wasOutdated(o.Result):
+		a.hurried = true
+		return p.beginAttempt(), nil
 	case !o.Result.isRejection():
 		last = errUnreachable
 		// A rejected first join deletes its new room, which must not use up the attempts of other clients.
