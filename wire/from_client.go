@@ -187,9 +187,9 @@ func (f Leave) Append(b []byte) []byte {
 	b = be.AppendUint32(b, uint32(f.Handle))
 	b = be.AppendUint64(b, uint64(f.N))
 	if f.GivesUp {
-		return append(b, 1)
+		b = append(b, 1)
 	}
-	return append(b, 0)
+	return b
 }
 
 // DecodeLeave decodes a message of TypeLeave.

@@ -106,7 +106,10 @@ export const encode = {
   ages: ({ handle, list }) => new Writer(Type.Ages, list.length).u32(handle).raw(list).bytes,
   echo: ({ handle, nonce }) => new Writer(Type.Echo).u32(handle).u32(nonce).bytes,
   skip: ({ handle, from, to }) => new Writer(Type.Skip).u32(handle).u64(from).u64(to).bytes,
-  leave: ({ handle, n, givesUp }) => new Writer(Type.Leave).u32(handle).u64(n).u8(givesUp ? 1 : 0).bytes,
+  leave({ handle, n, givesUp }) {
+    const w = new Writer(Type.Leave).u32(handle).u64(n);
+    return (givesUp ? w.u8(1) : w).bytes;
+  },
   ping: ({ echo }) => new Writer(Type.Ping).u64(echo).bytes,
   find: ({ ref, kind, filter = NONE, data = NONE, id = NONE, flags = 0 }) =>
     new Writer(Type.Find, filter.length + data.length).u32(ref).str8(kind).bytes16(filter).bytes16(data).joinKey(id, flags).bytes,

@@ -460,7 +460,8 @@ func test_frames_match_vectors() -> void:
 		if layout and v.from == "gateway":
 			equal(Frames.decode(v.hex.hex_decode()), fields.merged({type = int(v.type)}))
 		elif layout and not v.value.get("state_epoch"): # which is reserved
-			equal(Frames.encode(v.type, fields).hex_encode(), v.hex + ("00" if v.frame == "hello" and not fields.guest else ""))
+			var ends_early: bool = (v.frame == "hello" and not fields.guest) or (v.frame == "leave" and not fields.gives_up)
+			equal(Frames.encode(v.type, fields).hex_encode(), v.hex + ("00" if ends_early else ""))
 
 
 func test_generated_types_give_the_version_and_find_mismatches() -> void:
