@@ -30,12 +30,12 @@ func TestRealClusters(t *testing.T) {
 	t.Parallel()
 	states := []func(context.Context, *testing.T, []string) []trial{deployed, withoutStore, withoutKeys, wornOut, damaged}
 	trials, metrics := make([][]trial, len(states)), used(t)
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
-	defer cancel()
 	t.Run("clusters", func(t *testing.T) {
 		for i, state := range states {
 			t.Run(fmt.Sprint(i), func(t *testing.T) {
 				t.Parallel()
+				ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute) // from now, because it may have waited long for its turn
+				defer cancel()
 				trials[i] = state(ctx, t, metrics)
 			})
 		}
