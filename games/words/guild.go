@@ -93,7 +93,8 @@ func (g *guild) credit(r rooms.Room, _ string, in Credit) (bank int, err error) 
 }
 
 func (g *guild) award(r rooms.Room, m rooms.Member, in Award) (any, error) {
-	if m.User() != g.Leader || rooms.MemberOf(r, in.User) == nil || in.Gold <= 0 || in.Gold > g.Bank {
+	isCovered := in.Gold > 0 && in.Gold <= g.Bank
+	if m.User() != g.Leader || rooms.MemberOf(r, in.User) == nil || !isCovered {
 		return nil, rooms.Refuse("you cannot award that")
 	}
 	g.Bank -= in.Gold

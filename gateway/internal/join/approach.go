@@ -51,7 +51,8 @@ func (a *approach) mayRetry(o Outcome) bool {
 // wasOutdated reports whether a join by name has failed for the first time, and only because its room has left the host that
 // the gateway remembered. So it is after each unloading, and a pause would not help.
 func (a *approach) wasOutdated(r Result) bool {
-	return (r == NotThere || r == RoomLeft) && !a.matchmakes() && a.failures == 0 && !a.hurried
+	hasLeft, isFirst := r == NotThere || r == RoomLeft, a.failures == 0 && !a.hurried
+	return hasLeft && isFirst && !a.matchmakes()
 }
 
 // retry returns the step that follows a failed attempt of the current approach, or else the error that ends the approach.

@@ -168,7 +168,8 @@ type Delivery struct {
 
 // Harmless reports whether the outcome of a message may go unheard.
 func (d *Delivery) Harmless() bool {
-	return d.Code == mail.Replied || d.Notice && (d.Code == mail.Refused || d.Code == mail.NoRoom)
+	isUnwanted := d.Code == mail.Refused || d.Code == mail.NoRoom
+	return d.Code == mail.Replied || d.Notice && isUnwanted
 }
 
 // DeliveryOf returns the arguments of a failed call.
