@@ -62,7 +62,9 @@ func reportCommits(out lines, all ...build) {
 	}
 }
 
+// reportRunning ends a rollout. Whoever reads its line may start the next one at once, which then waits for the bookkeeping.
 func (srv *server) reportRunning(out lines) {
+	srv.reloading.Store(false)
 	out.printf("build %s is running", srv.current.Version)
 	if srv.current.Limpet != version.Limpet {
 		out.printf("the gateway keeps Limpet %s until the server restarts; the hosts have %s", version.Limpet, srv.current.Limpet)
