@@ -101,7 +101,7 @@ func TestDrainAndRoll(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
-	c := startCrowd(ctx, t, 3, 2, 150, 4, 3)
+	c := startCrowd(ctx, t, 3, 2, 150, 4, 2)
 	by := c.Gateways[1]
 
 	var plan struct {

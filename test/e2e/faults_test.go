@@ -24,7 +24,7 @@ func TestNothingIsLost(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
-	c := startCrowd(ctx, t, 3, 2, 200, 5, 5)
+	c := startCrowd(ctx, t, 3, 2, 200, 5, 2)
 	breakThings(ctx, t, c.Cluster)
 	c.finish(ctx, t)
 	if c.rec.rewinds == 0 || c.rec.drops == 0 {

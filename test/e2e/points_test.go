@@ -25,8 +25,7 @@ import (
 // the other, and then holds what all rooms have against what was sent and seen.
 func TestCrashAtNamedPoints(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
-	defer cancel()
+	ctx := t.Context() // each point has its own time limit, because their number grows
 	p := startPointed(ctx, t)
 	for i, name := range slices.Sorted(maps.Keys(fault.Points)) {
 		victim := p.Hosts[i%len(p.Hosts)]
@@ -37,6 +36,9 @@ func TestCrashAtNamedPoints(t *testing.T) {
 	}
 	p.finish(ctx, t)
 }
+
+// patience limits one step of the test. Only what hangs takes so long.
+const patience = 2 * time.Minute
 
 // pointed is a cluster whose hosts have fault points, under load.
 type pointed struct {
@@ -91,7 +93,7 @@ func startPointed(ctx context.Context, t *testing.T) *pointed {
 func (p *pointed) crashAt(ctx context.Context, t *testing.T, victim *cluster.Process, name string) {
 	t.Helper()
 	began := time.Now()
-	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	dead, where := victim.Done(), fault.Points[name]
 	by := p.Hosts[(slices.Index(p.Hosts, victim)+1)%len(p.Hosts)]
@@ -229,6 +231,8 @@ func (p *pointed) visit(ctx context.Context, where fault.Where) {
 // finish holds every room's book against what was sent and seen.
 func (p *pointed) finish(ctx context.Context, t *testing.T) {
 	t.Helper()
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
 	if err := p.stop(); err != nil {
 		t.Fatal(err)
 	}

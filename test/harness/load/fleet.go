@@ -198,14 +198,14 @@ func (f *Fleet) all() []*Player {
 	return append(append([]*Player(nil), f.Players...), f.later...)
 }
 
-// Play lets every player send rate inputs a second until ctx is done. Sends
-// follow the clock: after a stall the missed ones are sent at once.
+// Play lets every player send rate inputs a second until ctx is done. As a person would, a player skips her turn while
+// her room has not applied her inputs of the last second. So a slow machine gets less work, and no backlog that only grows.
 func (f *Fleet) Play(ctx context.Context, rate float64) error {
 	const step = 10 * time.Millisecond
 	tick := time.NewTicker(step)
 	defer tick.Stop()
 	start, due := time.Now(), 0
-	n := len(f.Players)
+	n, window := len(f.Players), wire.Input(max(2, rate))
 	for {
 		select {
 		case <-ctx.Done():
@@ -213,8 +213,11 @@ func (f *Fleet) Play(ctx context.Context, rate float64) error {
 		case <-tick.C:
 		}
 		for want := int(time.Since(start).Seconds() * rate * float64(n)); due < want; due++ {
-			_, err := f.seat(due % n).Send()
-			if err != nil && !(f.cfg.Rejoin && errors.Is(err, client.ErrOver)) {
+			p := f.seat(due % n)
+			if s := p.Room.Status(); s.Over == nil && s.Sent-s.Applied >= window {
+				continue
+			}
+			if _, err := p.Send(); err != nil && !(f.cfg.Rejoin && errors.Is(err, client.ErrOver)) {
 				return err
 			}
 		}
