@@ -6,7 +6,7 @@
 #   setup.sh          for make test-all: also a C compiler for the race detector, nftables to cut
 #                     links, nginx and HAProxy, the ACME server Pebble, the checkers of Prometheus
 #                     and systemd, and two Python WebSocket clients
-#   setup.sh s3       for make test-e2e: rclone, as an S3 server
+#   setup.sh s3       for make test-e2e and test-operations: rclone, as an S3 server
 #   setup.sh valkey   for make test-valkey: Valkey
 #   setup.sh arm      for make test-arm: QEMU
 #   setup.sh wine     for make test-wine: Wine, and a linker for Windows

@@ -52,13 +52,13 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        suite: [replay, long, lint, docs, systems, e2e, realtime, csharp, godot, sim-redis, valkey, network, portable, browser, firefox-webkit, bench, hostile, race, mutations, sim, fuzz]
+        suite: [replay, long, lint, docs, systems, e2e, operations, realtime, csharp, godot, sim-redis, valkey, network, portable, browser, firefox-webkit, bench, hostile, race, mutations, sim, fuzz]
     uses: ./.github/workflows/make.yaml
     with:
       command: KILLS=20 test/summarize ${{ matrix.suite }} # only the engines' suites read KILLS
       minutes: 45
       debian: ${{ matrix.suite == 'valkey' && 'trixie' || 'bookworm' }} # Debian 12 has no Valkey
-      micromamba: ${{ matrix.suite == 'e2e' || matrix.suite == 'csharp' }} # its rclone is no S3 server, and it has no .NET
+      micromamba: ${{ matrix.suite == 'e2e' || matrix.suite == 'operations' || matrix.suite == 'csharp' }} # its rclone is no S3 server, and it has no .NET
 
   # This job has never been run: the project has had no Windows or macOS machine. Until it has passed,
   # its failure does not fail the workflow.
