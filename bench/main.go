@@ -44,6 +44,7 @@ var commands = []command{
 	{"idlers", 4, idlersCommand, "does the same for idle players, each with its release's JavaScript client (needs Node and npm)"},
 	{"royale", 5, royaleCommand, "compares a battle royale with a release and Colyseus, and the world template's writes (needs Node and npm; about 15 minutes)"},
 	{"saving", 5, savingCommand, "compares what storing costs the world template, tables and a large room with a release and Colyseus (needs Node, npm and Redis; about 35 minutes)"},
+	{"moves", 3, movesCommand, "finds the most moves a second of 1,000 tables that one CPU sustains, beside Colyseus and a release (needs Node, npm and Redis; about 10 minutes)"},
 	{"defaults", 3, defaultsCommand, "compares the templates, cursors and a large room with a release, all with default settings (about 15 minutes)"},
 	{"network", 1, networkCommand, "compares play on dying, narrow and lossy paths with a release and Colyseus (needs Node, npm and /dev/net/tun)"},
 	{"recovery", 1, recoveryCommand, "measures what syncs and remote backups cost the world template, what is lost, and a restore (needs rclone)"},

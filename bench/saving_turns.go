@@ -223,19 +223,24 @@ func (t *turnsServer) measure(ctx context.Context, load turns, duration time.Dur
 }
 
 // redisInput returns the number of bytes that the server's Redis has received, or 0 if it has none.
-func (s *gameServer) redisInput(ctx context.Context) (float64, error) {
+func (s *gameServer) redisInput(ctx context.Context) (received float64, err error) {
 	if s.RedisURL == "" {
 		return 0, nil
 	}
+	err = s.withRedis(func(c *redis.Client) error {
+		info := c.InfoMap(ctx, "stats")
+		received, err = strconv.ParseFloat(info.Item("Stats", "total_net_input_bytes"), 64)
+		return cmp.Or(info.Err(), err)
+	})
+	return received, err
+}
+
+// withRedis calls f with a client of the server's Redis.
+func (s *gameServer) withRedis(f func(*redis.Client) error) error {
 	options, err := redis.ParseURL(s.RedisURL)
 	if err != nil {
-		return 0, err
+		return err
 	}
 	client := redis.NewClient(options)
-	defer client.Close()
-	info := client.InfoMap(ctx, "stats")
-	if err := info.Err(); err != nil {
-		return 0, err
-	}
-	return strconv.ParseFloat(info.Item("Stats", "total_net_input_bytes"), 64)
+	return errors.Join(f(client), client.Close())
 }

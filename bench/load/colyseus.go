@@ -12,19 +12,31 @@ import (
 // Colyseus is the protocol of Colyseus 0.18: a seat is asked for by HTTP, taken
 // up by a WebSocket, here on the same connection, and confirmed; messages are of
 // the kind bytes.
-type Colyseus struct{}
+type Colyseus struct {
+	Tables bool // it plays the table of bench/colyseus/turns.mjs
+}
 
 const (
 	colyseusJoin  = 10
 	colyseusError = 11
+	colyseusData  = 13
+	colyseusPatch = 15
 	colyseusBytes = 17
 	colyseusKind  = 1 // as bench/colyseus has it
 )
 
-func (Colyseus) Greet(b []byte, c *Client) []byte {
-	body := fmt.Sprintf(`{"n":%d}`, c.seats[0].Room)
-	return fmt.Appendf(b, "POST /matchmake/joinOrCreate/bench HTTP/1.1\r\nHost: bench\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s",
-		len(body), body)
+func (p Colyseus) Greet(b []byte, c *Client) []byte {
+	room, body := "bench", fmt.Sprintf(`{"n":%d}`, c.seats[0].Room)
+	if p.Tables {
+		room, body = "table", fmt.Sprintf(`{"match":"r%d"}`, c.seats[0].Room)
+	}
+	return fmt.Appendf(b, "POST /matchmake/joinOrCreate/%s HTTP/1.1\r\nHost: bench\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s",
+		room, len(body), body)
+}
+
+// Move appends the message "Move" with {cell}, in MessagePack.
+func (Colyseus) Move(b []byte, _ *Seat, cell int) []byte {
+	return frame(b, []byte{colyseusData, 0xa4, 'M', 'o', 'v', 'e', 0x81, 0xa4, 'c', 'e', 'l', 'l', byte(cell)})
 }
 
 func (Colyseus) Input(b []byte, _ *Seat, payload []byte) []byte {
@@ -50,7 +62,7 @@ func (p Colyseus) Take(l *Loop, c *Client, in []byte) (int, error) {
 		return upgraded(c, in)
 	}
 	msg, n, err := message(in)
-	if n == 0 || err != nil || len(msg) == 0 {
+	if n == 0 || err != nil || l.answersPing(c, in, msg) || len(msg) == 0 {
 		return n, err
 	}
 	switch {
@@ -59,6 +71,8 @@ func (p Colyseus) Take(l *Loop, c *Client, in []byte) (int, error) {
 		l.joined(c, &c.seats[0])
 	case msg[0] == colyseusBytes && len(msg) > 2:
 		l.state(c, &c.seats[0], msg[2:])
+	case msg[0] == colyseusPatch:
+		l.shown(&c.seats[0])
 	case msg[0] == colyseusError:
 		return n, fmt.Errorf("join rejected: %q", msg)
 	}

@@ -21,6 +21,7 @@ type Config struct {
 	Slow     float64 // share of the clients that hardly read once joined
 	Churn    float64 // connections a second that end and come again
 	Joining  int     // connections that are made at once; default 64
+	InOrder  bool    // the members of a room join one after the other
 	Sources  int     // loopback addresses that connections come from; default 1
 	TLS      bool
 	Sessions tls.ClientSessionCache // that clients resume; nil: none

@@ -28,6 +28,7 @@ type Loop struct {
 	cfg     Config
 	epoll   int
 	clients []Client
+	rooms   int
 	stats   Stats
 	scratch []byte // what is being sent
 	buf     []byte // what has been read
@@ -40,6 +41,7 @@ type Loop struct {
 	failure  error
 
 	handshakes handshakes // of TLS
+	turns      turns
 
 	measuring bool
 	reported  time.Time
@@ -60,6 +62,7 @@ func New(cfg Config) (*Loop, error) {
 	}
 	l.clients = make([]Client, cfg.Clients)
 	rooms := max(1, (cfg.Clients*cfg.Seats+cfg.PerRoom-1)/cfg.PerRoom)
+	l.rooms = rooms
 	for i := range l.clients {
 		c := &l.clients[i]
 		c.id, c.fd = i, -1
@@ -324,6 +327,9 @@ func (l *Loop) churn(now time.Time) {
 
 func (l *Loop) joinMore() {
 	for l.joining < l.cfg.Joining && l.nextJoin < len(l.clients) {
+		if before := l.nextJoin - l.rooms; l.cfg.InOrder && before >= 0 && l.clients[before].waiting > 0 {
+			return
+		}
 		c := &l.clients[l.nextJoin]
 		l.nextJoin++
 		if err := l.connect(c); err != nil {

@@ -95,6 +95,7 @@ func (WebSocket) Take(l *Loop, c *Client, p []byte) (int, error) {
 // Limpet is limpet.v1.
 type Limpet struct {
 	Kind  string // of the rooms
+	Guest bool   // each client is a new guest
 	World bool   // what they show or send has its time, and no number
 }
 
@@ -112,6 +113,10 @@ func (Limpet) Input(b []byte, s *Seat, payload []byte) []byte {
 	return b
 }
 
+func (p Limpet) Move(b []byte, s *Seat, cell int) []byte {
+	return p.Input(b, s, fmt.Appendf(make([]byte, 0, 32), `{"type":"Move","cell":%d}`, cell))
+}
+
 func (Limpet) Ping(b []byte) []byte { return frame(b, wire.AppendPing(nil, wire.TypePing, 1)) }
 
 func (p Limpet) Take(l *Loop, c *Client, in []byte) (int, error) {
@@ -119,6 +124,9 @@ func (p Limpet) Take(l *Loop, c *Client, in []byte) (int, error) {
 		n, err := upgraded(c, in)
 		if n > 0 {
 			hello := wire.Hello{Minor: wire.Minor, Instance: c.instance, Agent: "limpet-bench"}
+			if p.Guest {
+				hello.Guest = "new"
+			}
 			l.send(c, frame(l.scratch[:0], hello.Append(nil)))
 		}
 		return n, err
@@ -126,14 +134,22 @@ func (p Limpet) Take(l *Loop, c *Client, in []byte) (int, error) {
 	msg, n, err := message(in)
 	switch {
 	case n == 0 || err != nil:
-	case in[0] == 0x89: // a WebSocket ping, which browsers answer too
-		pong := frame(l.scratch[:0], msg)
-		pong[0] = 0x8a
-		l.send(c, pong)
+	case l.answersPing(c, in, msg):
 	default:
 		err = p.handle(l, c, msg)
 	}
 	return n, err
+}
+
+// answersPing reports whether the frame with a message is a WebSocket ping, and answers it, as browsers do.
+func (l *Loop) answersPing(c *Client, in, msg []byte) bool {
+	if in[0] != 0x89 {
+		return false
+	}
+	pong := frame(l.scratch[:0], msg)
+	pong[0] = 0x8a
+	l.send(c, pong)
+	return true
 }
 
 func (p Limpet) handle(l *Loop, c *Client, msg []byte) error {
@@ -156,6 +172,7 @@ func (p Limpet) handle(l *Loop, c *Client, msg []byte) error {
 		f, err := wire.DecodeState(msg)
 		if err == nil && f.Flags&wire.StateMore == 0 {
 			l.world(int64(f.Version), len(msg))
+			l.shown(&c.seats[0])
 		}
 		return err
 	case wire.TypeAck, wire.TypePong, wire.TypeStore:
