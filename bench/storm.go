@@ -11,9 +11,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
+	"sync"
 	"syscall"
 	"time"
 
+	"github.com/limpet-games/limpet/bench/system"
 	"github.com/limpet-games/limpet/internal/base/cluster/certs"
 	"github.com/limpet-games/limpet/test/harness/cluster"
 )
@@ -24,7 +27,7 @@ import (
 type stormRun struct {
 	*runner
 	clients, processes, accepts int
-	rate                        float64
+	rate, share                 float64
 	quiet                       time.Duration
 	children                    []stormChild
 }
@@ -47,7 +50,9 @@ func stormCommand(r *runner, f *flags) action {
 	f.intVar(&s.processes, "processes", 4, 2, "number of client processes")
 	f.IntVar(&s.clients, "clients", 10_000, "number of clients, in rooms of ten")
 	f.require("clients", "at least ten per process", func() bool { return s.clients >= stormPerRoom*s.processes })
-	f.Float64Var(&s.rate, "rate", 0.02, "inputs per second per client")
+	f.Float64Var(&s.rate, "rate", 0.005, "inputs per second per client")
+	f.Float64Var(&s.share, "share", 0.25, "share of a CPU that the surviving gateway gets; the clients need twice as much of CPU 1")
+	f.require("share", "above 0, and at most 1", func() bool { return s.share > 0 && s.share <= 1 })
 	f.IntVar(&s.accepts, "accepts", 0, "the gateways' --accepts; 0: their default")
 	f.DurationVar(&s.quiet, "quiet", 15*time.Second, "baseline period before the kill")
 	child := f.Bool("child", false, "internal: be a client process")
@@ -72,17 +77,28 @@ func (s *stormRun) measure(ctx context.Context) error {
 			reconnect = append(reconnect, pid(child.Pid()))
 		}
 	}
+	survivor := c.Gateways[0]
+	unthrottle, err := throttle(ctx, survivor.Pid(), s.share)
+	if err != nil {
+		return err
+	}
+	defer unthrottle()
 	var sum stormReport
 	if err := cmp.Or(cluster.Sleep(ctx, 3*time.Second), s.order("quiet", &sum), cluster.Sleep(ctx, s.quiet), s.order("storm", &sum)); err != nil {
 		return err
 	}
-	used := measureCPU([]pid{pid(c.Gateways[0].Pid())}, []pid{pid(c.Hosts[0].Pid()), pid(c.Hosts[1].Pid())}, []pid{pid(c.Redis.Pid())}, stay, reconnect)
+	before, err := countHandshakes(survivor)
+	if err != nil {
+		return err
+	}
+	used := measureCPU([]pid{pid(survivor.Pid())}, []pid{pid(c.Hosts[0].Pid()), pid(c.Hosts[1].Pid())}, []pid{pid(c.Redis.Pid())}, stay, reconnect)
 	began := time.Now()
 	c.Gateways[1].Signal(syscall.SIGKILL)
 	errResume := s.order("resumed", &sum)
 	took := time.Since(began)
 	cpu, err := used()
-	if err := cmp.Or(errResume, err, s.order("calm", &sum), s.order("report", &sum)); err != nil {
+	after, errMetric := countHandshakes(survivor)
+	if err := cmp.Or(errResume, err, errMetric, s.order("calm", &sum), s.order("report", &sum)); err != nil {
 		return err
 	}
 	if err := errors.Join(
@@ -92,12 +108,47 @@ func (s *stormRun) measure(ctx context.Context) error {
 	); err != nil {
 		return err
 	}
-	s.add("attempts per client", float64(sum.Attempts)/float64(len(sum.Resumed)))
+	clients := float64(len(sum.Resumed))
+	handshakes := (after - before) / clients
+	s.add("attempts per client", float64(sum.Attempts)/clients)
+	s.add("handshakes computed per client", handshakes)
+	s.add("the gateway's CPU time per handshake and resume, ms", ms(cpu[0])/(after-before))
+	s.add("until all resume, in times that the gateway needs for one each", took.Seconds()*s.share/(cpu[0].Seconds()/handshakes))
 	for i, of := range []string{"the gateway", "the hosts", "Redis", "connected clients", "reconnecting clients"} {
 		s.add("cores used by "+of, cpu[i].Seconds()/took.Seconds())
 	}
 	s.add("inputs, each applied once and in order", float64(sum.Sent))
 	return nil
+}
+
+// countHandshakes returns the number of TLS handshakes that a gateway has computed.
+func countHandshakes(gateway *cluster.Process) (float64, error) {
+	all, err := system.Scrape(gateway.Ops("/metrics"))
+	return all.Sum("limpet_gateway_tls_handshakes_total"), err
+}
+
+// throttle gives a process a share of CPU 0 until stop is called. Like a container's quota, it suspends the process for the rest of
+// each period.
+func throttle(ctx context.Context, process int, share float64) (stop func(), err error) {
+	const period = 100 * time.Millisecond
+	if _, err := cluster.Output(ctx, ".", "taskset", "-a", "-p", "-c", "0", fmt.Sprint(process)); err != nil {
+		return nil, err
+	}
+	threads, _ := os.ReadDir(fmt.Sprintf("/proc/%d/task", process)) // taskset has just read it
+	for _, thread := range threads {
+		id, _ := strconv.Atoi(thread.Name())
+		_ = syscall.Setpriority(syscall.PRIO_PROCESS, id, -15) // without root, other processes take a part of its share
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	running.Go(func() {
+		for runs := time.Duration(share * float64(period)); runs < period && cluster.Sleep(ctx, runs) == nil; {
+			_ = syscall.Kill(process, syscall.SIGSTOP) // the clients report a gateway that has ended
+			time.Sleep(period - runs)
+			_ = syscall.Kill(process, syscall.SIGCONT)
+		}
+	})
+	return func() { cancel(); running.Wait() }, nil
 }
 
 // start starts the cluster and the client processes, and waits until all clients have joined.
@@ -114,7 +165,7 @@ func (s *stormRun) start(ctx context.Context) (*cluster.Cluster, error) {
 	if s.accepts > 0 {
 		cfg.Edge = append(cfg.Edge, "--accepts", fmt.Sprint(s.accepts))
 	}
-	c, err := s.startCluster(ctx, "e2e", cfg)
+	c, err := s.startCluster(ctx, "storm", cfg)
 	for i := 0; i < s.processes && err == nil; i++ {
 		err = s.startChild(ctx, stormSetup{
 			URLs: c.URLs(), Home: c.Gateways[i%2].Addr, Victim: i%2 == 1, CA: file("ca"),
@@ -134,7 +185,7 @@ func (s *stormRun) startChild(ctx context.Context, setup stormSetup) error {
 	}
 	args := []string{self, "storm", "-child"}
 	if setup.Victim { // real clients would spend their own CPUs on the handshakes
-		args = append([]string{"nice", "-n", "19"}, args...)
+		args = append([]string{"taskset", "-c", "1"}, args...)
 	}
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	cmd.Env, cmd.Stderr = append(os.Environ(), "TMPDIR="+s.dir), os.Stderr

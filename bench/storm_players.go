@@ -15,6 +15,7 @@ import (
 	"runtime/debug"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -125,13 +126,30 @@ func (p *stormPlayers) join(ctx context.Context) error {
 	}
 	if p.fleet, err = load.Join(ctx, load.Config{
 		URLs: p.URLs, Kind: "ledger", Prefix: p.Prefix, Rooms: p.Clients / stormPerRoom, PerRoom: stormPerRoom, AtOnce: 32,
-		TLS: &tls.Config{RootCAs: pool, ServerName: stormName}, NetDial: p.dial, OnEvent: p.event,
+		TLS: &tls.Config{RootCAs: pool, ServerName: stormName, ClientSessionCache: new(lastSession)}, NetDial: p.dial, OnEvent: p.event, Insist: true,
 	}); err != nil {
 		return err
 	}
 	ctx, p.stop = context.WithCancel(ctx)
 	p.sending.Go(func() error { return p.send(ctx) })
 	return nil
+}
+
+// lastSession is a tls.ClientSessionCache for many clients, each of which would have a ticket of its own. So a failed handshake
+// removes none.
+type lastSession struct {
+	atomic.Pointer[tls.ClientSessionState]
+}
+
+func (s *lastSession) Get(string) (*tls.ClientSessionState, bool) {
+	session := s.Load()
+	return session, session != nil
+}
+
+func (s *lastSession) Put(_ string, session *tls.ClientSessionState) {
+	if session != nil {
+		s.Store(session)
+	}
 }
 
 // dial reaches only the process's own gateway until the kill.
@@ -196,11 +214,14 @@ func (p *stormPlayers) attempts() (n int) {
 }
 
 func (p *stormPlayers) awaitResumes(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
-	defer cancel()
-	var left int
+	left, progress := len(p.fleet.Players), time.Now()
 	if err := poll(ctx, 20*time.Millisecond, func() (bool, error) {
-		p.locked(func() { left = len(p.fleet.Players) - len(p.resumed) })
+		was := left
+		if p.locked(func() { left = len(p.fleet.Players) - len(p.resumed) }); left < was {
+			progress = time.Now()
+		} else if time.Since(progress) > time.Minute {
+			return false, errors.New("none has for a minute")
+		}
 		return !p.Victim || left == 0, nil
 	}); err != nil {
 		return fmt.Errorf("%d clients have not resumed: %w", left, err)

@@ -29,7 +29,7 @@ const minLoadChange = 5
 
 // tells reports whether l differs enough from was to be announced.
 func (l Load) tells(was Load) bool {
-	return l.Rooms != was.Rooms || l.Members != was.Members || l.Full != was.Full || l.Store != was.Store ||
+	return l.Rooms != was.Rooms || l.Members != was.Members || l.Full != was.Full || l.Crowded != was.Crowded || l.Store != was.Store ||
 		distance(l.CPU, was.CPU) >= minLoadChange || distance(l.Memory, was.Memory) >= minLoadChange ||
 		l.MaxConnections != was.MaxConnections ||
 		20*uint64(distance(l.Connections, was.Connections)) > uint64(max(l.Connections, was.Connections))

@@ -14,7 +14,7 @@ import (
 //	u8 version | u8 role | u8 flags (1: draining, 2: HTTP routes, 4: client versions; the rest: release) | u16 rooms | u32 members |
 //	u8 cpu % | u64 started ms | str8 link | str8 ops | str8 build |
 //	u8 kinds | that many str8 |
-//	u8 memory % | u8 1: full | u8 placements | each: u8 which kind, str8 how |
+//	u8 memory % | u8 (1: full, 2: crowded) | u8 placements | each: u8 which kind, str8 how |
 //	u8 labels | each: str8 key, str8 value |
 //	u32 store ID | u16 lease count | u32 connections | u32 max connections |
 //	u64 a bit for each kind that is per user |

@@ -62,6 +62,7 @@ type Load struct {
 	CPU     uint8 // percent of the process's limit
 	Memory  uint8 // percent of the process's limit
 	Full    bool  // accepts no more rooms or connections
+	Crowded bool  // clients are waiting for a gateway to accept them
 	Store   Store // the store that a host uses
 
 	Connections, MaxConnections uint32 // a gateway's client connections, and their limit

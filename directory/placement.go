@@ -155,13 +155,16 @@ func CheckLabels(labels map[string]string) error {
 // appendPlacing appends the optional part of the metadata, unless all its fields are zero.
 func appendPlacing(b []byte, n *Node) []byte {
 	more := n.hasFieldsAfterPlacing() // so none can be omitted
-	if !more && n.Load.Memory == 0 && !n.Load.Full && len(n.Placements) == 0 && len(n.Labels) == 0 && n.Load.Store == (Store{}) &&
+	if !more && n.Load.Memory == 0 && !n.Load.Full && !n.Load.Crowded && len(n.Placements) == 0 && len(n.Labels) == 0 && n.Load.Store == (Store{}) &&
 		n.Load.MaxConnections == 0 {
 		return b
 	}
 	var full byte
 	if n.Load.Full {
 		full = 1
+	}
+	if n.Load.Crowded {
+		full |= 2
 	}
 	b = append(b, n.Load.Memory, full, byte(len(n.Placements)))
 	for _, k := range slices.Sorted(maps.Keys(n.Placements)) {
@@ -188,7 +191,8 @@ func readPlacing(r *wire.Reader, n *Node) {
 		return
 	}
 	n.Load.Memory = r.U8("memory")
-	n.Load.Full = r.U8("full")&1 != 0
+	full := r.U8("full")
+	n.Load.Full, n.Load.Crowded = full&1 != 0, full&2 != 0
 	count := int(r.U8("placements"))
 	if count > maxPlacedKinds {
 		r.Fail(fmt.Errorf("%d placements: want at most %d", count, maxPlacedKinds))

@@ -12,6 +12,9 @@ type View struct {
 	Hosts []*Node // the nodes with RoleHost
 	Ring  *Ring   // of Hosts
 
+	// Crowded is set if clients are waiting for any gateway to accept them.
+	Crowded bool
+
 	serial  uint64 // numbers this process's views, from 1
 	byID    map[NodeID]*Node
 	kinds   map[string]bool // kinds that any host has served since this process started
@@ -39,6 +42,7 @@ func newView(old *View, partitions int, nodes map[NodeID]*Node, kinds map[string
 	}
 	slices.SortFunc(v.Nodes, func(a, b *Node) int { return cmp.Compare(a.ID, b.ID) })
 	for _, n := range v.Nodes {
+		v.Crowded = v.Crowded || n.Load.Crowded
 		if n.Role == RoleHost {
 			v.Hosts = append(v.Hosts, n)
 		}

@@ -69,6 +69,9 @@ const (
 // Connections returns the number of WebSockets that are open or in their handshake.
 func (g *Gateway) Connections() int { return g.conns.count() }
 
+// Crowded reports whether clients are waiting to be accepted, or have just done so.
+func (g *Gateway) Crowded() bool { return g.sockets.CrowdWaits() }
+
 // Draining reports whether the gateway has stopped accepting connections.
 func (g *Gateway) Draining() bool { return g.conns.isDraining() }
 

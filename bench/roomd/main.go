@@ -52,10 +52,14 @@ func main() {
 		host.Main(rooms.Rows()...)
 	case "shots":
 		host.Main(shots.Kind())
+	case "storm": // its players must leave the gateway time for a crowd
+		quiet := ledger.Kind("ledger", time.Second)
+		quiet.TickRate = 1
+		host.Main(quiet)
 	case "e2e":
 		host.Main(served.Kinds()...)
 	default:
-		log.Fatalf("BENCH_KINDS=%q: want accounts, alarms, features, leaderboard, matches, messages, profiles, rows, shots or e2e", set)
+		log.Fatalf("BENCH_KINDS=%q: want accounts, alarms, features, leaderboard, matches, messages, profiles, rows, shots, storm or e2e", set)
 	}
 }
 

@@ -49,6 +49,7 @@ type Set struct {
 
 	InputsBatched     prometheus.Counter
 	AcceptsPaced      prometheus.Counter
+	TLSHandshakes     prometheus.Counter
 	Lag               prometheus.Histogram
 	AcceptRate        prometheus.Gauge
 	AdmissionRejected *prometheus.CounterVec // what
@@ -132,6 +133,7 @@ func New(r prometheus.Registerer) *Set {
 	frames := vec("frames_total", "Client protocol frames, by direction and type.", metric.By("direction"), metric.By("type"))
 	writes := counter("socket_writes_total", "Writes to client sockets; one system call may make several.")
 	m.AcceptsPaced = counter("accepts_paced_total", "Connections delayed by the accept rate limit.")
+	m.TLSHandshakes = counter("tls_handshakes_total", "TLS handshakes that were computed on Linux, also for clients that then gave up.")
 	m.AdmissionRejected = vec("admission_refused_total", "Joins and resumes rejected by the admission rate limit.",
 		metric.By("what", "join", "find", "resume"))
 	m.PressureRejected = vec("pressure_refused_total", "Rooms and handshakes rejected, and connections closed, by load shedding under resource pressure.",

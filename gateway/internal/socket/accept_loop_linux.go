@@ -3,7 +3,6 @@ package socket
 import (
 	"bytes"
 	"net"
-	"net/netip"
 	"os"
 	"syscall"
 	"time"
@@ -29,10 +28,8 @@ type loopListener struct {
 	passesOptions bool // the listener has socketOptions, which its connections inherit
 	passedOptions bool // a connection has inherited them, and so will all later ones
 
-	// Result of the current accept.
-	fd   int
-	from netip.Addr
-	err  error
+	queue acceptQueue
+	err   error // of the last accept
 }
 
 // newLoopListener returns a loopListener, or nil if the listener is not TCP.
@@ -50,7 +47,7 @@ func newLoopListener(p pacedListener) net.Listener {
 		file.Close()
 		return nil
 	}
-	l := &loopListener{Listener: t, paced: p, file: file, raw: raw}
+	l := &loopListener{Listener: t, paced: p, file: file, raw: raw, queue: newAcceptQueue()}
 	l.try = l.attempt
 	_ = raw.Control(func(fd uintptr) { l.passesOptions = setSocketOptions(fd) }) // otherwise each connection gets them
 	return l
@@ -84,14 +81,15 @@ func (l *loopListener) inherited(fd uintptr) bool {
 // Accept implements net.Listener.
 func (l *loopListener) Accept() (net.Conn, error) {
 	for {
-		fd, from, err := l.acceptSocket()
-		if err != nil {
+		if err := l.awaitConnection(); err != nil {
 			return nil, err
 		}
-		srv := l.paced.srv
-		secure := srv.cfg.TLS != nil
-		useless := (secure || srv.accepts.Backlogged(time.Now())) && abandoned(fd, secure) // only then is it worth a system call
-		if !useless && l.paced.waitTurn(from) {
+		srv, now := l.paced.srv, time.Now()
+		next := l.queue.next(now)
+		fd, from, others := next.fd, next.from, len(l.queue.waiting) > 0
+		// Only then is it worth a system call.
+		useless := (srv.cfg.TLS != nil || srv.accepts.Backlogged(now) || others) && l.isAbandoned(fd)
+		if !useless && l.paced.waitTurn(from, others) {
 			if !l.inherited(fd) {
 				setSocketOptions(fd)
 			}
@@ -103,7 +101,9 @@ func (l *loopListener) Accept() (net.Conn, error) {
 	}
 }
 
-// abandoned reports whether a client gave up its handshake while it waited in the kernel's queue, as many do while a gateway
+func (l *loopListener) isAbandoned(fd uintptr) bool { return abandoned(fd, l.paced.srv.cfg.TLS != nil) }
+
+// abandoned reports whether a client gave up its handshake while it waited in a queue, as many do while a gateway
 // stalls. Other plain requests still get a response, because tools like nc close their sending half first.
 func abandoned(fd uintptr, secure bool) bool {
 	state := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}
@@ -118,16 +118,17 @@ func abandoned(fd uintptr, secure bool) bool {
 	return err != nil || n == 0 || bytes.Contains(head[:n], []byte(wire.Subprotocol))
 }
 
-// acceptSocket waits for a connection and returns its descriptor.
-func (l *loopListener) acceptSocket() (fd uintptr, from netip.Addr, err error) {
-	if err := l.raw.Read(l.try); err != nil {
-		return 0, from, err
+// awaitConnection waits until the queue is not empty. Unless it fails, it leaves loopPool.accepting locked.
+func (l *loopListener) awaitConnection() error {
+	if err := l.raw.Read(l.try); err != nil { // the listener is closed
+		l.queue.closeIf(func(uintptr) bool { return true })
+		return err
 	}
-	if l.err != nil {
+	if len(l.queue.waiting) == 0 {
 		l.paced.srv.loops.accepting.Unlock()
-		return 0, from, &net.OpError{Op: "accept", Net: "tcp", Addr: l.Addr(), Err: os.NewSyscallError("accept4", l.err)}
+		return &net.OpError{Op: "accept", Net: "tcp", Addr: l.Addr(), Err: os.NewSyscallError("accept4", l.err)}
 	}
-	return uintptr(l.fd), l.from, nil
+	return nil
 }
 
 // Close implements net.Listener.
@@ -136,19 +137,22 @@ func (l *loopListener) Close() error {
 	return l.Listener.Close()
 }
 
-// attempt calls accept once. It returns false if no connection is waiting. Otherwise it leaves loopPool.accepting
-// locked.
-func (l *loopListener) attempt(fd uintptr) bool {
+// attempt moves the kernel's connections to the queue. It returns false if there are none in either, and no error. Otherwise it
+// leaves loopPool.accepting locked.
+func (l *loopListener) attempt(listener uintptr) bool {
 	l.paced.srv.loops.accepting.Lock()
-	for {
-		l.fd, l.from, l.err = sys.Accept(fd)
-		switch l.err {
-		case syscall.EINTR, syscall.ECONNABORTED:
-		case syscall.EAGAIN:
+	for now := time.Now(); l.queue.hasRoom(now, l.isAbandoned); {
+		fd, from, err := sys.Accept(listener)
+		switch l.err = err; {
+		case err == nil:
+			l.queue.waiting = append(l.queue.waiting, accepted{uintptr(fd), from, now})
+		case err == syscall.EINTR, err == syscall.ECONNABORTED:
+		case err == syscall.EAGAIN && len(l.queue.waiting) == 0:
 			l.paced.srv.loops.accepting.Unlock()
 			return false
 		default:
 			return true
 		}
 	}
+	return true
 }

@@ -18,7 +18,7 @@ func newAcceptPacer(cfg *Config) *ratelimit.AcceptPacer {
 	return ratelimit.NewAcceptPacer(cfg.Limits.Accepts, 1)
 }
 
-// pacedListener limits the accept rate; excess connections wait in the kernel's queue, where they cost almost nothing.
+// pacedListener limits the accept rate; excess connections wait in a queue, where they cost almost nothing.
 // It closes connections whose address is at its limit.
 type pacedListener struct {
 	net.Listener
@@ -33,7 +33,7 @@ func (p pacedListener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		if p.waitTurn(peerAddr(nc.RemoteAddr())) {
+		if p.waitTurn(peerAddr(nc.RemoteAddr()), false) {
 			return p.wrap(nc), nil
 		}
 		nc.Close()
@@ -41,12 +41,15 @@ func (p pacedListener) Accept() (net.Conn, error) {
 }
 
 // waitTurn delays an accepted connection to keep the accept rate. It returns false if the address is at its limit.
-func (p pacedListener) waitTurn(peer netip.Addr) bool {
+// others is set if further connections are known to be waiting.
+func (p pacedListener) waitTurn(peer netip.Addr, others bool) bool {
 	if !p.srv.addresses.MayAddHTTP(peer, int(p.srv.http.open.Load())) {
 		return false
 	}
 	p.srv.pending.slots.awaitShortQueue(p.done)
-	wait := p.srv.accepts.Reserve(time.Now())
+	now := time.Now()
+	wait := p.srv.accepts.Reserve(now)
+	p.srv.crowd.accepted(now, others || wait > 0)
 	if wait == 0 {
 		return true
 	}

@@ -3,6 +3,7 @@ package socket
 import (
 	"errors"
 	"net/netip"
+	"runtime"
 	"sync"
 	"time"
 
@@ -37,7 +38,7 @@ type pendingConns struct {
 
 func (t *pendingConns) init() {
 	t.ring.next, t.ring.prev = &t.ring, &t.ring
-	t.slots = newHandshakeSlots()
+	t.slots = newHandshakeSlots(max(1, runtime.GOMAXPROCS(0)/cpusPerHandshake))
 }
 
 // addLocked adds k, unless it is in the ring.

@@ -41,6 +41,7 @@ type Server struct {
 
 	// Each part has its own synchronization.
 	accepts   *ratelimit.AcceptPacer
+	crowd     crowd
 	loops     loopPool
 	http      httpConns
 	pending   pendingConns

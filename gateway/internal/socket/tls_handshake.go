@@ -16,19 +16,22 @@ import (
 // handshakeSlots limits concurrent TLS handshake computations to half the CPUs. A handshake takes up to 1 ms of CPU,
 // and hundreds in parallel would delay connected players. A connection holds a slot while it computes, never while it
 // waits for its peer.
+//
+// Only as many new handshakes as there are slots wait for one, and the others wait before the door. So a handshake that has begun is
+// finished ahead of them, before its time runs out.
 type handshakeSlots struct {
-	taken  chan struct{} // a semaphore
-	queued *atomic.Int32 // handshakes that wait for it
+	door, taken chan struct{} // semaphores
+	queued      *atomic.Int32 // handshakes that wait for either
 }
 
-func newHandshakeSlots() handshakeSlots {
-	return handshakeSlots{make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/cpusPerHandshake)), new(atomic.Int32)}
+func newHandshakeSlots(n int) handshakeSlots {
+	return handshakeSlots{make(chan struct{}, n), make(chan struct{}, n), new(atomic.Int32)}
 }
 
 // maxQueuedPerSlot is how many handshakes may wait for each slot before the gateway stops accepting connections.
 const maxQueuedPerSlot = 32
 
-// awaitShortQueue waits until few handshakes wait for a slot, or done is closed. A crowd then waits in the kernel's queue,
+// awaitShortQueue waits until few handshakes wait for a slot, or done is closed. A crowd then waits to be accepted,
 // where no timeout runs. In this one, a busy CPU would begin each handshake, and finish none in time.
 func (s handshakeSlots) awaitShortQueue(done <-chan struct{}) {
 	for int(s.queued.Load()) >= maxQueuedPerSlot*cap(s.taken) {
@@ -71,9 +74,10 @@ func (c *Conn) secure(head []byte) {
 }
 
 func (h *tlsHandshake) run() {
-	if h.acquire() {
+	if h.begin() {
 		h.err = h.c.Out.transport.tls.Handshake()
 		h.release()
+		h.c.srv.metrics.TLSHandshakes.Inc()
 		h.c.Out.flush() // TLS may have written an alert
 	} else {
 		h.err = errTLSTimeout
@@ -110,17 +114,37 @@ func (h *tlsHandshake) Read(p []byte) (int, error) {
 	}
 }
 
+// begin is acquire for a handshake that has computed nothing yet.
+func (h *tlsHandshake) begin() bool {
+	door := h.c.srv.pending.slots.door
+	if !h.enter(door) {
+		return false
+	}
+	defer func() { <-door }()
+	return h.acquire()
+}
+
 // acquire waits for a slot. It returns false on timeout.
 func (h *tlsHandshake) acquire() bool {
-	slots := h.c.srv.pending.slots
-	slots.queued.Add(1)
-	defer slots.queued.Add(-1)
-	select {
-	case slots.taken <- struct{}{}:
-		h.slot = true
-	case <-h.expired:
+	if h.slot = h.enter(h.c.srv.pending.slots.taken); h.slot {
+		// Go runs a goroutine that another has woken next, in the same time slice. Handshakes that pass a slot on would so keep
+		// the CPU from all else, even from the loop that completes them.
+		runtime.Gosched()
 	}
 	return h.slot
+}
+
+// enter waits for a semaphore. It returns false on timeout.
+func (h *tlsHandshake) enter(semaphore chan<- struct{}) bool {
+	queued := h.c.srv.pending.slots.queued
+	queued.Add(1)
+	defer queued.Add(-1)
+	select {
+	case semaphore <- struct{}{}:
+		return true
+	case <-h.expired:
+		return false
+	}
 }
 
 // release frees the slot, if it holds one.

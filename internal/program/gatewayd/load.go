@@ -28,7 +28,7 @@ func (s *settings) rebalance(ctx context.Context, g *gateway.Gateway, members *d
 	shed := shedder{after: s.shed}
 	for {
 		load := directory.Load{
-			CPU: p.CPU(), Memory: p.Memory(), Full: g.Ready() != nil,
+			CPU: p.CPU(), Memory: p.Memory(), Full: g.Ready() != nil, Crowded: g.Crowded(),
 			Connections: uint32(g.Connections()), MaxConnections: uint32(s.limits.Connections),
 		}
 		members.Update(g.Draining(), load)

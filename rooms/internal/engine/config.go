@@ -76,6 +76,8 @@ type Config struct {
 	Rebalance bool
 	// Restarting reports whether a gateway is in a handover, and so keeps its players. It may be nil.
 	Restarting func(directory.NodeID) bool
+	// Crowded reports whether clients are waiting for a gateway to accept them. It may be nil.
+	Crowded func() bool
 	// Admit returns an error if a member must not attach, for example because of a ban. It must not block, and may be nil.
 	Admit func(*peer.Attach) *wire.Error
 	// Gate may be nil.

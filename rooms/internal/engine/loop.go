@@ -114,13 +114,16 @@ func (r *room) step(ctx context.Context) error {
 }
 
 // catchUp tells the room what has happened to its host since the last step: that the process has stood still, that the
-// machine was suspended, or that the store has failed or recovered.
+// machine was suspended, that a crowd is reconnecting, or that the store has failed or recovered.
 func (r *room) catchUp(now time.Time) {
 	if from, stoodStill := r.host.Supervisor.lag.Standstill(&r.calls.lag, r.began, now); stoodStill {
 		r.actor.Stalled(now, from)
 	}
 	if slept := r.calls.lag.Slept(r.host.Health.Suspended()); slept != 0 {
 		r.actor.Slept(now, slept, r.host.clock.At(now))
+	}
+	if crowded := r.host.cfg.Crowded; crowded != nil && crowded() {
+		r.actor.Crowded(now)
 	}
 	r.save.UpdateAcks(now)
 }

@@ -1,6 +1,10 @@
 package member
 
-import "time"
+import (
+	"time"
+
+	"github.com/limpet-games/limpet/rooms/internal/actor/deadline"
+)
 
 // awayList holds the disconnected members: first those whose seats expire, and then the lasting ones, each in the order in
 // which they disconnected. All have the same grace period, so the first one expires first.
@@ -117,6 +121,19 @@ const minGraceExtension = 100 * time.Millisecond
 // ExtendGrace restarts a disconnected member's grace period.
 func (r *Roster) ExtendGrace(m *Member) {
 	r.setAwaySince(m, r.env.Clock.Now.Add(max(0, minGraceExtension-r.env.Kind.Grace)))
+}
+
+// maxProlongation is the longest time for which ProlongGraces keeps a seat.
+const maxProlongation = 5 * time.Second
+
+// ProlongGraces lets the grace periods last a little longer, if one of them is over by now.
+func (r *Roster) ProlongGraces(now time.Time) {
+	if !r.away.expires() || r.GraceEnds().After(now) {
+		return
+	}
+	grace := r.env.Kind.Grace
+	earliest := now.Add(min(max(grace, minGraceExtension), maxProlongation) - grace)
+	r.MoveGraces(func(since time.Time) time.Time { return deadline.NotBefore(since, earliest) })
 }
 
 func (r *Roster) setAwaySince(m *Member, since time.Time) {
