@@ -73,7 +73,7 @@ type form struct {
 	shape   *mirror.Shape // of a list or a map; nil if it cannot be tracked
 
 	cells  span   // in the shadow's row
-	leaves []leaf // of a struct that is a row
+	leaves []leaf // of a struct or a number that is a row
 }
 
 // span is the part of a row that holds a form's value.

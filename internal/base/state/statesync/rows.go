@@ -32,7 +32,7 @@ const (
 // numbers may have changed.
 const unclear = 1 << 63
 
-// planRows computes the leaves of all rows that are structs, and the shapes of tables.
+// planRows computes the leaves of all rows that are structs, or the numbers of a list, and the shapes of tables.
 func (f *form) planRows() {
 	if f == nil {
 		return
@@ -51,6 +51,8 @@ func (f *form) planRows() {
 			}
 			row.addLeaves(x, x.offset, set)
 		}
+	} else if f.kind == kindList && row.kind == kindNumber {
+		row.addLeaves(row, 0, unclear)
 	}
 }
 

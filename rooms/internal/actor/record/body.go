@@ -106,7 +106,7 @@ func (x *Encoder) appendRuntime(b *bytes.Buffer, version uint32, queues bool) (c
 		s.Log = x.members.Out.SavedLog(x.members.Out.LogLen())
 	}
 	b.WriteByte(0) // spare
-	if err := codec.Encoding.MarshalToBuffer(s, b); err != nil {
+	if err := codec.Encoding.MarshalToBuffer(s.Sparse(), b); err != nil {
 		return 0, 0, fmt.Errorf("encode room %s: %w", x.env.Room, err)
 	}
 	counters = b.Len()

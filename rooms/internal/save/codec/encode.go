@@ -254,6 +254,7 @@ func (e *encoder) list(v reflect.Value, n *node) error {
 	zeroed := e.zeroed
 	e.zeroed = zeroed || v.Kind() == reflect.Slice
 	done, err := e.cached(v, n)
+	done = done || e.ints(v, n)
 	for i := 0; !done && i < v.Len(); i++ {
 		if err := e.value(v.Index(i), n.elem); err != nil {
 			return within(fmt.Sprintf("[%d]", i), err)

@@ -195,6 +195,9 @@ func commonPrefix(a, b []byte) (n int) {
 			n += k
 		}
 	}
+	for n+word <= limit && [word]byte(a[n:]) == [word]byte(b[n:]) {
+		n += word
+	}
 	for n < limit && a[n] == b[n] {
 		n++
 	}
@@ -207,6 +210,9 @@ func commonSuffix(a, b []byte) int {
 		for k <= min(i, j) && a[i-1] == b[j-1] && bytes.Equal(a[i-k:i], b[j-k:j]) {
 			i, j = i-k, j-k
 		}
+	}
+	for word <= min(i, j) && [word]byte(a[i-word:]) == [word]byte(b[j-word:]) {
+		i, j = i-word, j-word
 	}
 	for i > 0 && j > 0 && a[i-1] == b[j-1] {
 		i, j = i-1, j-1
