@@ -22,6 +22,7 @@ type savingRun struct {
 	tables, markets, farms   int
 	rows, changed, hosts     int
 	durability               string // empty for each game's own
+	defaultPatches           bool   // of Colyseus
 }
 
 // savingPart is a few lines of the table.
@@ -47,14 +48,15 @@ func savingCommand(r *runner, f *flags) action {
 	f.intVar(&s.tables, "tables", 1000, 1, "number of tables")
 	f.intVar(&s.hosts, "hosts", 1, 1, "hosts of a server with tables, markets or farms")
 	f.intVar(&s.markets, "markets", 150, 1, "number of markets")
-	f.intVar(&s.farms, "farms", 1, 1, "number of farms")
-	f.intVar(&s.rows, "rows", 20_000, 1, "rows of a farm")
+	f.intVar(&s.farms, "farms", 1, 1, "number of farms or colonies")
+	f.intVar(&s.rows, "rows", 20_000, 1, "rows of a farm or a colony")
 	f.intVar(&s.changed, "changed", 0, 0, "random bytes that each move in a farm also changes")
 	f.require("changed", "0 with the part farm-colyseus", func() bool { return s.changed == 0 || !slices.Contains(only(), "farm-colyseus") })
-	f.StringVar(&s.durability, "durability", "", "none, checkpoint or journal (default: checkpoint for farms, and otherwise journal)")
+	f.StringVar(&s.durability, "durability", "", "none, checkpoint or journal (default: checkpoint for farms and colonies, and otherwise journal)")
 	f.require("durability", "none, checkpoint or journal", func() bool {
 		return slices.Contains([]string{"", "none", "checkpoint", "journal"}, s.durability)
 	})
+	f.BoolVar(&s.defaultPatches, "default-patches", false, "Colyseus sends a table's changes every 50 ms, and not by hand after each write")
 	f.BoolVar(&s.admitsAll, "admit-all", false, "turn load shedding off, for a machine on which other programs run")
 	return func(ctx context.Context) error {
 		parts = slices.DeleteFunc(parts, func(p savingPart) bool { return !slices.Contains(only(), p.name) })
@@ -89,6 +91,7 @@ func (s *savingRun) parts() []savingPart {
 		turns("farm", "farm", false, &s.released),
 		turns("farm-redis", "farm", true, &s.released),
 		turns("farm-colyseus", "farm", true, &s.colyseus),
+		turns("colony", "colony", false, &s.released),
 		turns("market", "market", false, &s.released),
 		{"start", s.buildWorlds, s.compareStarts},
 	}

@@ -41,7 +41,7 @@ func (s *savingRun) turnsOf(game string, redis bool) turns {
 	switch game {
 	case "market":
 		load.rooms = s.markets
-	case "farm":
+	case "farm", "colony":
 		load.rooms, load.durability = s.farms, cmp.Or(s.durability, "checkpoint")
 	}
 	return load
@@ -106,7 +106,7 @@ func (s *savingRun) addMoveCosts(part string, load turns, ours, theirs moveCost,
 	add("CPU per move, µs", ours.cpu, theirs.cpu)
 	add("a move, p50, ms", ours.p50, theirs.p50)
 	add("a move, p99, ms", ours.p99, theirs.p99)
-	if load.game != "farm" { // a farm has one player, and too few rooms to outweigh the processes
+	if load.game != "farm" && load.game != "colony" { // those have one player, and too few rooms to outweigh the processes
 		add("bytes to players per move", ours.toPlayers, theirs.toPlayers)
 		add("memory per room, KiB", ours.memoryKiB, theirs.memoryKiB)
 	}
@@ -157,6 +157,9 @@ func (s *savingRun) startTurns(ctx context.Context, t *turnsServer, onRedis bool
 		return err
 	}
 	argv := []string{"taskset", "-c", "0", "node", filepath.Join(t.system.Packages, "turns.mjs"), addr, t.server.RedisURL}
+	if s.defaultPatches {
+		argv = append(argv, "default-patches")
+	}
 	p, err := cluster.Launch(cluster.Command{Name: t.system.Name, Dir: dir, Argv: argv, Output: os.Stderr})
 	if err != nil {
 		return err

@@ -110,6 +110,7 @@ const games = {
       return () => seat.request('Tend', { bytes: Number(changed) });
     },
   },
+  colony: { moveMs: 50, fill: (number) => games.farm.fill(number) },
 };
 const { moveMs, fill } = games[game];
 

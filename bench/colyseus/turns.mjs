@@ -1,6 +1,7 @@
-// The table and the farm of bench/turns on Colyseus, which write each move to Redis before any player sees it:
+// The table and the farm of bench/turns on Colyseus, which write each move to Redis before any player sees it. With
+// default-patches, Colyseus sends the changes of a table every 50 ms instead, as it does unless a game says otherwise.
 //
-//   node turns.mjs HOST:PORT REDIS-URL
+//   node turns.mjs HOST:PORT REDIS-URL [default-patches]
 //
 // Colyseus leaves storing to the game. These games do the least: nothing fences a second writer, or restores a room.
 import { Room, Server } from '@colyseus/core';
@@ -12,7 +13,7 @@ const CELLS = 64;
 // The rooms send their patches themselves. Without any patch rate, each would run a timer at 60 Hz.
 const PATCH_MS = 60_000;
 
-const [address, redisURL] = process.argv.slice(2);
+const [address, redisURL, defaultPatches] = process.argv.slice(2);
 const redis = new Redis(redisURL);
 
 const Player = schema({ id: t.string(), name: t.string(), score: t.uint32() }, 'Player');
@@ -24,7 +25,7 @@ const below = (n) => Math.floor(n * Math.random());
 class Table extends Room {
   onCreate() {
     this.maxClients = 4;
-    this.patchRate = PATCH_MS;
+    if (!defaultPatches) this.patchRate = PATCH_MS;
     this.state = new Board().assign({ turn: 0, moves: 0 });
     this.state.cells.push(...new Array(CELLS).fill(0));
     this.onMessage('Move', (client, { cell }) => this.move(client, cell));
@@ -47,7 +48,7 @@ class Table extends Room {
 
   async save() {
     await redis.set(this.roomId, JSON.stringify(this.state));
-    this.broadcastPatch();
+    if (!defaultPatches) this.broadcastPatch();
   }
 }
 

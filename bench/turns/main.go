@@ -5,7 +5,6 @@
 package main
 
 import (
-	"slices"
 	"time"
 
 	"github.com/limpet-games/limpet/rooms"
@@ -15,7 +14,11 @@ import (
 
 func main() {
 	serve.Main(serve.Game{Name: "turns"})
-	host.Main(slices.Concat(inEachDurability(tableKind()), inEachDurability(farmKind()), inEachDurability(marketKind()))...)
+	var kinds []rooms.Kind
+	for _, k := range []rooms.Kind{tableKind(), farmKind(), marketKind(), colonyKind()} {
+		kinds = append(kinds, inEachDurability(k)...)
+	}
+	host.Main(kinds...)
 }
 
 func inEachDurability(k rooms.Kind) []rooms.Kind {

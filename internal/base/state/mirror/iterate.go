@@ -83,7 +83,11 @@ func (m *Mirror) visitPointer(k Key, p unsafe.Pointer) {
 }
 
 func (m *Mirror) visitValue(k Key, p unsafe.Pointer) {
-	if i, known := m.visit(k); !known || !m.same(i, p) {
+	i, known := m.visit(k)
+	if i%group == 0 { // the following slots are probably next
+		m.prefetch(i, min(i+group, len(m.table.keys)))
+	}
+	if !known || !m.same(i, p) {
 		m.update(i, k, p)
 	}
 }

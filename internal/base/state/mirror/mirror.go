@@ -13,6 +13,8 @@ import (
 	"cmp"
 	"reflect"
 	"unsafe"
+
+	"github.com/limpet-games/limpet/internal/base/sys/prefetch"
 )
 
 // Key identifies a row: by its index, or by the integer or string that is its
@@ -50,7 +52,6 @@ type Mirror struct {
 	volatile int    // rows
 	changes  []Change
 	capture  capture // scratch
-	sink     byte    // of prefetch
 }
 
 // slots holds the copies. The slot of a list's row is its index.
@@ -210,20 +211,27 @@ func (m *Mirror) release(i int) {
 // group is the number of rows that are compared or prefetched together.
 const group = 64
 
-// prefetch loads the rows of the slots [from, to), if they are scattered in
-// memory. In a loop this short, the processor overlaps the cache misses.
+// prefetch loads the rows of the slots [from, to), and what they refer to, as far as that is scattered in memory. Each loop
+// overlaps its cache misses.
 func (m *Mirror) prefetch(from, to int) {
-	size := m.shape.row.size
-	if !m.shape.indirect || size == 0 {
-		return
-	}
-	var sum byte
-	for _, p := range m.pointers[from:to] {
-		if p != nil {
-			sum += *(*byte)(p) + *(*byte)(unsafe.Add(p, size-1))
+	if m.shape.indirect {
+		for _, p := range m.pointers[from:to] {
+			prefetch.Bytes(p, m.shape.row.size)
 		}
 	}
-	m.sink = sum
+	if m.targets == nil {
+		return
+	}
+	all := m.targets[from:to]
+	for i := range all {
+		prefetch.Slice(all[i].list)
+	}
+	for i := range all {
+		for _, x := range all[i].list {
+			prefetch.Bytes(x.at, x.size)
+			prefetch.Bytes(x.copy, x.size)
+		}
+	}
 }
 
 // element returns row i of a list.

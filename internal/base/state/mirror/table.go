@@ -127,7 +127,7 @@ func (m *Mirror) scanMap(p unsafe.Pointer) {
 	t.order, t.next, t.misses = t.order[:0], 0, 0
 	m.visitAll(p)
 	for i, s := range t.states {
-		if i%group == 0 {
+		if i%group == 0 && m.shape.indirect { // other rows have been compared
 			m.prefetch(i, min(i+group, len(t.states)))
 		}
 		switch {
