@@ -2,7 +2,9 @@ package gatewayd
 
 import (
 	_ "embed"
-	"html/template"
+	"encoding/json"
+	"html"
+	"io"
 	"net"
 	"net/http"
 	"net/url"
@@ -24,7 +26,13 @@ const (
 //go:embed guest_move.html
 var moveHTML string
 
-var movePage = template.Must(template.New("").Parse(moveHTML))
+// movePage returns that page. With html/template, the linker would keep every exported method of a game's executable.
+func movePage(to url.URL, alias bool) string {
+	move, _ := json.Marshal(map[string]any{ // it cannot fail, and escapes what could end the script
+		"alias": alias, "host": to.Host, "domain": strings.TrimPrefix(to.Hostname(), "www."), "path": movePath, "stay": stayCookie,
+	})
+	return strings.NewReplacer("{{url}}", html.EscapeString(to.String()), "{{move}}", string(move)).Replace(moveHTML)
+}
 
 // otherName returns a name with "www." added or removed.
 func otherName(name string) string {
@@ -68,9 +76,7 @@ func toCanonicalHost(hosts []string, next http.Handler) http.Handler {
 		case r.URL.Path == movePath || moves && page:
 			w.Header().Set("Content-Type", "text/html; charset=utf-8")
 			w.Header().Set("Cache-Control", "no-store")
-			_ = movePage.Execute(w, map[string]any{ // fails if the client has gone
-				"Alias": alias, "Other": to.Host, "Domain": strings.TrimPrefix(name, "www."), "URL": to.String(), "Path": movePath, "Stay": stayCookie,
-			})
+			_, _ = io.WriteString(w, movePage(to, alias)) // fails if the client has gone
 		case moves && r.URL.Path == "/": // not a browser
 			w.Header().Set("Cache-Control", "no-store")
 			http.Redirect(w, r, to.String(), http.StatusPermanentRedirect)

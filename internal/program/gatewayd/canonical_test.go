@@ -15,7 +15,7 @@ func TestOnlyVisitsToAnAliasAreRedirected(t *testing.T) {
 	for request, want := range map[string]string{
 		"GET https://www.a.example/?room=1":                               "308 https://a.example/?room=1",
 		"GET https://B.example:8443/":                                     "308 https://www.b.example:8443/",
-		"GET https://www.a.example/x?\"><b>|" + page:                      `href="https://a.example/x?%22%3e%3cb%3e"`,
+		"GET https://www.a.example/x?\"><b>|" + page:                      `href="https://a.example/x?&#34;&gt;&lt;b&gt;"`,
 		"GET https://a.example" + movePath:                                "<script>",
 		"GET https://a.example/|" + page:                                  served,
 		"GET https://www.c.example/|" + page:                              served,
