@@ -8,12 +8,11 @@ import (
 )
 
 // A collection takes about 2 ms per MiB of live heap, which a busy core takes from its players. So a process that collects often
-// spends some memory on collecting less often. The runtime's memory limit still applies.
+// spends some memory on collecting less often, as long as its heap is small. The runtime's memory limit still applies.
 const (
 	collectEvery = 30 * time.Second
 	minPacedHeap = 16 << 20 // live bytes below which a collection is too short to matter
-	maxGCPercent = 500
-	maxGarbage   = 160 << 20
+	maxGarbage   = 64 << 20
 )
 
 // gcPacer sets the garbage collector's target.
@@ -53,7 +52,7 @@ func (p *gcPacer) target(last, now heap) int {
 		return 100
 	}
 	garbage := min((now.allocated-last.allocated)*uint64(collectEvery/idleCheckInterval), p.garbage)
-	percent := min(max(100, int(garbage/now.live)*100), maxGCPercent)
+	percent := max(100, int(garbage/now.live)*100)
 	if now.cycles == last.cycles {
 		return max(percent, p.percent)
 	}

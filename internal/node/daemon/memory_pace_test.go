@@ -13,8 +13,8 @@ func TestBusyProcessCollectsLessOften(t *testing.T) {
 	}{
 		"small heap":           {8, 50, true, 100, 100},
 		"little garbage":       {50, 1, true, 100, 100},
-		"whole game":           {50, 7, true, 100, 300},
-		"flood":                {20, 500, true, 100, maxGCPercent},
+		"whole game":           {50, 7, true, 100, 100},
+		"flood":                {20, 500, true, 100, 300},
 		"large heap":           {1000, 500, true, 100, 100},
 		"calm, before the end": {50, 0, false, 400, 400},
 		"calm, after the end":  {50, 0, true, 400, 100},
@@ -36,7 +36,7 @@ func TestBusyProcessCollectsLessOften(t *testing.T) {
 
 func TestPacerKeepsAPercentageThatOtherCodeHasSet(t *testing.T) {
 	defer debug.SetGCPercent(gcPercent())
-	for set, want := range map[int]int{100: maxGCPercent, 50: 50, -1: -1} {
+	for set, want := range map[int]int{100: 400, 50: 50, -1: -1} {
 		debug.SetGCPercent(set)
 		p := gcPacer{garbage: maxGarbage, percent: 100}
 		if p.update(heap{}, heap{cycles: 1, live: minPacedHeap, allocated: 1 << 30}); gcPercent() != want {
