@@ -20,6 +20,7 @@ func limpet() *cli.Program {
 	develop := cli.Group{Title: "Develop a game", Commands: []cli.Command{
 		{Name: "new", About: "create a game project", Run: runNew, Operand: cli.Dirs},
 		{Name: "dev", About: "run a development cluster on this machine", Run: runDev, Raw: true},
+		{Name: "test", About: "run a game's tests", Run: runTest, Raw: true, Operand: cli.Dirs},
 		{Name: "build", About: "build a game into one executable or image", Run: runBuild, Raw: true, Operand: cli.Dirs},
 		{Name: "vet", About: "find mistakes in a game's source", Run: runVet, Operand: cli.Dirs},
 		{Name: "types", About: "generate a game's TypeScript types", Run: runTypes, Operand: cli.Files},
@@ -34,7 +35,7 @@ func limpet() *cli.Program {
 	}}
 	return &cli.Program{
 		Name: "limpet", About: "Limpet is a multiplayer game server.", Version: version.About(), Local: localCluster,
-		Daily:  []string{"new", "dev", "vet", "load", "build", "join", "ps", "player", "data", "history"},
+		Daily:  []string{"new", "dev", "test", "vet", "load", "build", "join", "ps", "player", "data", "history"},
 		Groups: slices.Concat([]cli.Group{develop}, cli.Operations(offline), []cli.Group{nodes}),
 	}
 }

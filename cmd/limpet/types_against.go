@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/limpet-games/limpet/cmd/limpet/internal/dev"
+	"github.com/limpet-games/limpet/cmd/limpet/internal/gobuild"
 	"github.com/limpet-games/limpet/cmd/limpet/internal/typescript"
 	"github.com/limpet-games/limpet/internal/base/state/schema"
 	"github.com/limpet-games/limpet/internal/base/sys/textfile"
@@ -59,7 +60,7 @@ func typesOf(ctx context.Context, game string, s cli.Streams) (*schema.Program, 
 		return nil, fmt.Errorf("create build directory: %w", err)
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	program, err := dev.Program(ctx, game, dir, dev.NewTerminal(s.Err))
+	program, err := dev.Program(ctx, game, dir, dev.NewTerminal(s.Err), gobuild.NoRedis)
 	if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/limpet-games/limpet/cmd/limpet/internal/dev"
+	"github.com/limpet-games/limpet/cmd/limpet/internal/gobuild"
 	"github.com/limpet-games/limpet/cmd/limpet/internal/typescript"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/program/cli"
@@ -82,7 +83,7 @@ func writeTypes(ctx context.Context, game, file, lang string, check bool, s cli.
 		return fmt.Errorf("create build directory: %w", err)
 	}
 	defer os.RemoveAll(dir)
-	program, err := dev.Program(ctx, game, dir, dev.NewTerminal(s.Err))
+	program, err := dev.Program(ctx, game, dir, dev.NewTerminal(s.Err), gobuild.NoRedis)
 	if err != nil {
 		return err
 	}

@@ -5,10 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
-	"slices"
 
 	"github.com/limpet-games/limpet/cmd/limpet/internal/dev"
+	"github.com/limpet-games/limpet/cmd/limpet/internal/gobuild"
 	"github.com/limpet-games/limpet/cmd/limpet/internal/typescript"
 	"github.com/limpet-games/limpet/cmd/limpet/internal/vet"
 	"github.com/limpet-games/limpet/internal/base/state/schema"
@@ -33,7 +32,7 @@ func runVet(ctx context.Context, args []string, s cli.Streams) int {
 
 func vetGame(ctx context.Context, patterns []string, s cli.Streams) error {
 	// With -export, the compiler's errors come first.
-	packages, err := dev.List(exec.CommandContext(ctx, "go", slices.Concat([]string{"list", "-export", "-deps", "-json=" + vet.ListFields + ",Export"}, patterns)...))
+	packages, err := dev.List(gobuild.Command(ctx, "list", append([]string{"-export", "-deps", "-json=" + vet.ListFields + ",Export"}, patterns...)...))
 	if err != nil {
 		return err
 	}
@@ -61,7 +60,7 @@ func vetKinds(ctx context.Context, dir string, s cli.Streams) error {
 		return err
 	}
 	defer func() { _ = os.RemoveAll(work) }() // it is temporary
-	program, err := dev.Program(ctx, dir, work, dev.NewTerminal(s.Err))
+	program, err := dev.Program(ctx, dir, work, dev.NewTerminal(s.Err), gobuild.NoRedis)
 	if err != nil {
 		return err
 	}

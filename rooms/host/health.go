@@ -13,13 +13,12 @@ import (
 	"github.com/limpet-games/limpet/rooms/internal/engine/drain"
 	"github.com/limpet-games/limpet/rooms/internal/manage"
 	"github.com/limpet-games/limpet/snapshot"
-	"github.com/limpet-games/limpet/snapshot/redisstore"
 )
 
 // checkHealth reports the problems that a room host's metrics do not show, and the operations that it rejects.
 func checkHealth(l *health.Findings, m *manage.Host, maxRooms int) {
 	h := m.Engine
-	if errors.Is(h.Health.Err(), redisstore.ErrVolatile) { // the host has refused a new store, so it has no rooms
+	if isVolatile(h.Health.Err()) { // the host has refused a new store, so it has no rooms
 		l.Found(health.StoreVolatile, "no store is begun on it")
 		l.Status = statusOf(h, l)
 		return
@@ -73,8 +72,8 @@ func checkRoutes(l *health.Findings, h *engine.Host, failures *routes.Failures) 
 const storeFillWarning = 85 // percent of the store's capacity
 
 func checkStore(l *health.Findings, err error) {
-	var t *redisstore.Trouble
-	known := errors.As(err, &t)
+	t := troubleOf(err)
+	known := t != nil
 	switch {
 	case err == nil:
 	case errors.Is(err, snapshot.ErrFull) && known:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"runtime/debug"
 	"strings"
@@ -14,7 +15,6 @@ import (
 	"github.com/limpet-games/limpet/internal/node/daemon"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/snapshot"
-	"github.com/limpet-games/limpet/snapshot/redisstore"
 	"github.com/limpet-games/limpet/snapshot/sqlitestore"
 )
 
@@ -37,10 +37,7 @@ func (s *storeFlags) register(f *flags.Set) {
 	f.String(&s.redis, "redis", "", "URL",
 		"Redis store: redis://[USER:PASSWORD@]HOST:PORT/DB, rediss:// for TLS; add ?master_name=NAME for Sentinel"+
 			" or ?cluster=true; percent-encode / # ? @ % in passwords",
-		func(v string) error {
-			_, _, err := redisstore.ParseURL(v)
-			return err
-		})
+		checkRedisURL)
 	s.redisTLS.Register(f)
 	f.String(&s.dir, "data", "", "DIR",
 		"SQLite store directory on a local disk; hosts on one machine can share it")
@@ -158,16 +155,8 @@ func (s *storeFlags) openPlain(p *daemon.Wiring) (snapshot.Store, error) {
 		s.local = store
 		return store, nil
 	}
-	store, err := s.openRedis(certs.Watch{Log: p.Log, Metrics: p.Metrics, What: "redis"}, redisstore.Config{
-		AllowEviction: s.allowEviction || underDev(), AssumeDurable: underDev(), AwaitAdmission: !wasAdmitted(p.Inherited),
-	})
-	if err != nil {
-		return nil, daemon.BadSetting(err)
-	}
-	p.Defer(store.Shut)
-	i := &inspection{store: store, log: p.Log}
-	s.inspection = i
-	p.Parts.Add("store inspection", i.run)
-	p.Ops.Ready("store", i.ready)
-	return store, nil
+	return s.openRedis(p)
 }
+
+// underDev reports whether limpet dev has started this process.
+func underDev() bool { return os.Getenv(flags.DevNodeVariable) != "" }

@@ -1,3 +1,5 @@
+//go:build !limpetnoredis
+
 package host
 
 import (

@@ -17,7 +17,7 @@ func TestRedisCertificates(t *testing.T) {
 	if err := s.check(); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.openRedis(certs.Watch{}, redisstore.Config{}); err == nil || !strings.Contains(err.Error(), missing) {
+	if _, err := s.newRedis(certs.Watch{}, redisstore.Config{}); err == nil || !strings.Contains(err.Error(), missing) {
 		t.Errorf("a host with a CA that is not there: %v", err)
 	}
 	if _, err := s.openStoredPlain(t.Context()); err == nil || !strings.Contains(err.Error(), missing) {

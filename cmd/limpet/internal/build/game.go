@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"github.com/limpet-games/limpet/cmd/limpet/internal/bundle"
+	"github.com/limpet-games/limpet/cmd/limpet/internal/gobuild"
 	"github.com/limpet-games/limpet/cmd/limpet/internal/vet"
 	"github.com/limpet-games/limpet/internal/program/ship/notices"
 )
@@ -59,7 +60,7 @@ func openGame(ctx context.Context, c Config, work, platform string) (*game, erro
 	if g.codeHash, err = g.hashCode(ctx); err != nil {
 		return nil, err
 	}
-	if !withCgo() {
+	if !gobuild.WithCgo() {
 		// Some of these, such as SQLite drivers, compile without cgo and then fail when they are used.
 		out, err := t.run(ctx, append(target(platform), "CGO_ENABLED=1"), "list", t.mod, "-e", "-deps", "-f",
 			`{{if and .CgoFiles (not .Standard) (ne .Module.Path "github.com/prometheus/client_golang")}}{{.ImportPath}}{{end}}`, g.ImportPath)
@@ -73,17 +74,10 @@ func openGame(ctx context.Context, c Config, work, platform string) (*game, erro
 	return g, nil
 }
 
-// withCgo reports whether the user asked for cgo. The go command would enable it whenever there is a C compiler.
-func withCgo() bool { return os.Getenv("CGO_ENABLED") == "1" }
-
 // target returns the go command's environment for a platform.
 func target(platform string) []string {
 	system, arch, _ := strings.Cut(platform, "/")
-	env := []string{"GOOS=" + system, "GOARCH=" + arch}
-	if !withCgo() {
-		env = append(env, "CGO_ENABLED=0")
-	}
-	return env
+	return append(gobuild.Env(), "GOOS="+system, "GOARCH="+arch)
 }
 
 // findHost returns the room host in dir or, if there is none, the only one below it.
@@ -109,7 +103,7 @@ func (t *tool) findHost(ctx context.Context, dir, platform string) (goPackage, e
 				hosts, dirs = append(hosts, p), append(dirs, shown(p.Dir))
 			} else if p.Error != nil && broken == nil && !strings.HasPrefix(p.Error.Err, "no Go files") {
 				broken = fmt.Errorf("%s", strings.TrimPrefix(p.Error.Pos+": "+p.Error.Err, ": "))
-				if strings.HasPrefix(p.Error.Err, "build constraints exclude") && !withCgo() {
+				if strings.HasPrefix(p.Error.Err, "build constraints exclude") && !gobuild.WithCgo() {
 					broken = fmt.Errorf("%w; if they use cgo, set CGO_ENABLED=1", broken)
 				}
 			}
@@ -135,7 +129,7 @@ func shown(file string) string {
 // compile writes the executable for a platform, and returns its notices.
 func (g *game) compile(ctx context.Context, platform string, page *bundle.Page, program string, logf func(string, ...any)) (string, error) {
 	t, env := g.tool, target(platform)
-	if strings.Contains(t.GOFLAGS, "limpetdev") {
+	if strings.Contains(t.GOFLAGS, gobuild.Dev) {
 		return "", errors.New("remove the tag limpetdev from GOFLAGS: it adds a provider with which anyone can sign in")
 	}
 	list, err := t.run(ctx, env, "list", t.mod, "-deps", notices.ListFlag, g.ImportPath, limpet+"/serve")
@@ -158,28 +152,22 @@ func (g *game) compile(ctx context.Context, platform string, page *bundle.Page, 
 	if err != nil {
 		return "", err
 	}
-	args := append([]string{"build", "-v", t.mod, "-buildvcs=false", "-overlay", overlay, "-o", program}, buildFlags(t.GOFLAGS, platform, withCgo())...)
-	_, err = t.runWith(ctx, env, newProgress(list, logf), append(args, g.ImportPath)...)
+	args := append([]string{"build", "-v", t.mod, "-buildvcs=false", "-overlay", overlay, "-o", program}, buildFlags(t.GOFLAGS, platform, gobuild.WithCgo())...)
+	packages := bytes.Count(list, []byte(`"ImportPath"`)) + 1 // with the generated one
+	progress := gobuild.NewProgress(func(count int, _ string) { logf("compiling package %d of at most %d", count, packages) })
+	_, err = t.runWith(ctx, env, progress, append(args, g.ImportPath)...)
 	return text, err
 }
 
 // buildFlags returns the flags for a small, static and reproducible executable, except those that the user has set.
 func buildFlags(goflags, platform string, cgo bool) (flags []string) {
-	unset := func(flag string) bool { return !regexp.MustCompile(`(^|[\s'"])--?` + flag + `\b`).MatchString(goflags) }
-	link := "-ldflags=-s -w"
-	if cgo && strings.HasPrefix(platform, "linux/") {
-		link += " -linkmode=external -extldflags=-static"
-		if unset("tags") { // a static glibc cannot look up hosts or users
-			flags = append(flags, "-tags=netgo,osusergo")
-		}
+	if !cgo || !strings.HasPrefix(platform, "linux/") {
+		return gobuild.Flags(goflags)
 	}
-	if unset("trimpath") {
-		flags = append(flags, "-trimpath")
+	if !gobuild.IsSet(goflags, "tags") { // a static glibc cannot look up hosts or users
+		flags = append(flags, "-tags=netgo,osusergo")
 	}
-	if unset("ldflags") {
-		flags = append(flags, link)
-	}
-	return flags
+	return append(flags, gobuild.Flags(goflags, "-linkmode=external", "-extldflags=-static")...)
 }
 
 // vet prints the findings in the game's source. They do not fail the build.

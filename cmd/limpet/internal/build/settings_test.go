@@ -7,10 +7,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
-	"time"
 )
 
 type tree = map[string]string
@@ -71,7 +70,8 @@ func TestBuildFlagsYieldToGOFLAGS(t *testing.T) {
 		{"-trimpath=false '-ldflags=-X a=b'", false, ""},
 		{"-trimpath", true, "-tags=netgo,osusergo -ldflags=-s -w -linkmode=external -extldflags=-static"},
 	} {
-		if got := strings.Join(buildFlags(c.goflags, "linux/amd64", c.cgo), " "); got != c.want {
+		flags := slices.DeleteFunc(buildFlags(c.goflags, "linux/amd64", c.cgo), func(f string) bool { return strings.HasPrefix(f, "-gcflags") })
+		if got := strings.Join(flags, " "); got != c.want {
 			t.Errorf("%+v: %s", c, got)
 		}
 	}
@@ -111,22 +111,4 @@ func TestEmbeddedPageOpensAFileWithoutSearching(t *testing.T) {
 			t.Errorf("%s: %v among 10,000 files, and %v alone", name, many, few)
 		}
 	}
-}
-
-func TestProgressCountsPackagesAndKeepsErrors(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var told []string
-		p := newProgress([]byte(`{"ImportPath": "io"} {"ImportPath": "a/b"} {"ImportPath": "os"}`), func(format string, args ...any) {
-			told = append(told, fmt.Sprintf(format, args...))
-		})
-		for _, text := range []string{"io\na/", "b\na/" + generated + "\n# a/b\nb.go:3: wrong"} {
-			if _, err := io.WriteString(p, text); err != nil {
-				t.Fatal(err)
-			}
-			time.Sleep(progressEvery)
-		}
-		if len(told) != 1 || !strings.Contains(told[0], "2 of at most 3") || p.String() != "# a/b\nb.go:3: wrong" {
-			t.Errorf("progress %q, errors %q", told, p)
-		}
-	})
 }

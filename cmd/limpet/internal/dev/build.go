@@ -7,14 +7,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
-	"time"
 
+	"github.com/limpet-games/limpet/cmd/limpet/internal/gobuild"
 	"github.com/limpet-games/limpet/internal/base/sys/process"
 )
-
-// slowBuild is the time after which a slow build is explained.
-const slowBuild = 8 * time.Second
 
 // buildError reports that a package does not build or its program does not run. It holds the compiler's or the
 // program's output.
@@ -23,8 +21,14 @@ type buildError struct{ pkg, does, report string }
 func (e *buildError) Error() string { return e.pkg + ": does not " + e.does + " (see above)" }
 
 // Program returns the path of the program that roomd names. If roomd is a package, it is first built into dir with
-// the given go build flags, and compiler output is written to out.
-func Program(ctx context.Context, roomd, dir string, out *Terminal, flags ...string) (string, error) {
+// the given build tags, and compiler output is written to out.
+func Program(ctx context.Context, roomd, dir string, out *Terminal, tags ...string) (string, error) {
+	goflags := gobuild.UserFlags(ctx)
+	return compile(ctx, roomd, dir, out, gobuild.Env(), append(gobuild.Flags(goflags), gobuild.Tags(goflags, tags...)))
+}
+
+// compile is like Program, with the go command's further variables and flags.
+func compile(ctx context.Context, roomd, dir string, out *Terminal, env, flags []string) (string, error) {
 	if roomd = withExtension(roomd); isFile(roomd) {
 		if !process.IsProgram(roomd) {
 			return "", fmt.Errorf("%s: neither a program nor a package", roomd)
@@ -36,19 +40,23 @@ func Program(ctx context.Context, roomd, dir string, out *Terminal, flags ...str
 	}
 	binary := filepath.Join(dir, process.Exe("roomd"))
 	out.Event("dev", "building %s", roomd)
-	slow := time.AfterFunc(slowBuild, func() {
-		out.Event("dev", "still building; with an empty build cache, that takes a few minutes")
+	progress := gobuild.NewProgress(func(count int, pkg string) {
+		out.Event("dev", "compiling package %d, %s; only the first build takes minutes", count, pkg)
 	})
-	defer slow.Stop()
-	report, err := goCommand(ctx, roomd, append([]string{"build", "-o", binary}, flags...)...).CombinedOutput()
-	switch {
+	cmd := goCommand(ctx, roomd, append([]string{"build", "-v", "-o", binary}, flags...)...)
+	cmd.Env, cmd.Stdout, cmd.Stderr = append(cmd.Environ(), env...), progress, progress
+	switch err := cmd.Run(); {
 	case errors.Is(err, exec.ErrNotFound):
 		return "", fmt.Errorf("build %s: the go command is not on the PATH", roomd)
 	case ctx.Err() != nil:
 		return "", ctx.Err()
 	case err != nil:
-		out.Print(string(report))
-		return "", &buildError{roomd, "build", string(report)}
+		report := progress.String()
+		if strings.Contains(report, "build constraints exclude") && slices.Contains(env, "CGO_ENABLED=0") {
+			report += "If that package uses cgo, set CGO_ENABLED=1.\n"
+		}
+		out.Print(report)
+		return "", &buildError{roomd, "build", report}
 	}
 	if !process.IsProgram(binary) {
 		return "", fmt.Errorf("%s: not a main package", roomd)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/limpet-games/limpet/cmd/limpet/internal/gobuild"
 	"github.com/limpet-games/limpet/cmd/limpet/internal/typescript"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
@@ -64,22 +65,25 @@ func buildOutput(err error) string {
 	return ""
 }
 
-// build builds the game and returns its program. With Watch, it omits debug information, which takes a third of the
-// time, and the build ID, so that identical code gives identical binaries.
+// build builds the game and returns its program. With Watch, it omits the build ID, so that identical code gives identical binaries.
 func (c *Cluster) build(ctx context.Context) (program string, err error) {
-	var flags []string
+	goflags, tags := gobuild.UserFlags(ctx), []string{gobuild.Dev}
+	if c.cfg.Redis == "" {
+		tags = append(tags, gobuild.NoRedis)
+	}
+	env, flags := gobuild.Env(), gobuild.Flags(goflags)
 	switch {
 	case c.cfg.Debug:
 		flags = debugFlags(ctx, c.cfg.Roomd)
 	case c.cfg.Watch:
-		flags = []string{"-ldflags=-w -buildid=", "-buildvcs=false"}
+		flags = append(flags, "-ldflags=-s -w -buildid=", "-buildvcs=false")
 	}
-	flags = append(flags, buildTags(ctx))
+	flags = append(flags, gobuild.Tags(goflags, tags...))
 	if !c.cfg.Watch {
-		return Program(ctx, c.cfg.Roomd, c.path("bin"), c.out, flags...)
+		return compile(ctx, c.cfg.Roomd, c.path("bin"), c.out, env, flags)
 	}
 	next := c.path("bin", "next")
-	program, err = Program(ctx, c.cfg.Roomd, next, c.out, flags...)
+	program, err = compile(ctx, c.cfg.Roomd, next, c.out, env, flags)
 	if err != nil {
 		return "", err
 	}
