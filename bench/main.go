@@ -45,6 +45,7 @@ var commands = []command{
 	{"royale", 5, royaleCommand, "compares a battle royale with a release and Colyseus, and the world template's writes (needs Node and npm; about 15 minutes)"},
 	{"saving", 5, savingCommand, "compares what storing costs the world template, tables and a large room with a release and Colyseus (needs Node, npm and Redis; about 35 minutes)"},
 	{"moves", 3, movesCommand, "finds the most moves a second of 1,000 tables that one CPU sustains, beside Colyseus and a release (needs Node, npm and Redis; about 10 minutes)"},
+	{"builds", 1, buildsCommand, "compares a new game's first builds, its reloads and its size with a release, from empty caches (about 25 minutes)"},
 	{"defaults", 3, defaultsCommand, "compares the templates, cursors and a large room with a release, all with default settings (about 15 minutes)"},
 	{"network", 1, networkCommand, "compares play on dying, narrow and lossy paths with a release and Colyseus (needs Node, npm and /dev/net/tun)"},
 	{"recovery", 1, recoveryCommand, "measures what syncs and remote backups cost the world template, what is lost, and a restore (needs rclone)"},
@@ -72,7 +73,7 @@ var commands = []command{
 	{"drain", 0, drainCommand, "drains, restarts and replaces nodes under load, and checks the clients' history (needs Redis)"},
 	{"restart", 5, restartCommand, "measures the handover of a host with a large state (needs Redis)"},
 	{"serve", 0, serveCommand, "measures a game's serve command without players: bench serve [flags] EXECUTABLE [flags of serve]"},
-	{"targets", 0, targetsCommand, "runs the main benchmarks, and prints their figures in one table (about 45 minutes)"},
+	{"targets", 0, targetsCommand, "runs the main benchmarks, and prints their figures in one table (about 90 minutes)"},
 }
 
 // errUsage marks an error in the command line.

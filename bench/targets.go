@@ -31,6 +31,11 @@ var moveFigures = []string{"CPU per move", "a move, p", "disk writes", "bytes to
 const movesFor, fewMoves = "saving -rounds 1 -duration 60s -only tables-colyseus", "-tables 20 -duration 4s"
 
 var targets = []target{
+	{"capacity", "moves", "-rounds 1 -tables 20 -duration 1s", "", []string{"moves a second", "p99"}},
+	{"patches", movesFor + " -default-patches", fewMoves, "Colyseus with its default patches, ", moveFigures},
+	{"colony", "saving -only colony -rounds 1 -rows 12000", "-rows 100 -duration 3s", "", []string{"CPU per move"}},
+	{"storm", "storm", "-clients 400 -quiet 1s", "storm: ", []string{"resume", "handshakes", "p99"}},
+	{"builds", "builds", "-only game", "", []string{"CPU s", "MB"}},
 	{"moves", movesFor + ",tables,tables-redis-colyseus", fewMoves, "", moveFigures},
 	{"small", movesFor + " -tables 10", "-duration 4s", "10 ", moveFigures},
 	{"large", movesFor + " -tables 4000 -admit-all", fewMoves, "4,000 ", moveFigures},
