@@ -18,7 +18,8 @@ import (
 	"github.com/limpet-games/limpet/bench/network"
 )
 
-// movesRun finds the most moves a second that a server sustains on one CPU. Each server has that CPU to itself.
+// movesRun finds the most moves a second that a server sustains on one CPU. Two servers take turns every second, because a
+// machine's speed drifts.
 type movesRun struct {
 	*savingRun
 	players, atOnce int
@@ -29,12 +30,6 @@ type moveSetup struct {
 	name   string
 	system *network.System
 	fsync  string // of its Redis; empty if it has none
-}
-
-// moveRate is what a server has sustained.
-type moveRate struct {
-	saturated float64 // moves a second while all tables move
-	some, p99 float64 // the same while only some do, and the time of a move then, in ms
 }
 
 // maxGeneratorShare is the share of its CPU above which the load generator may be the limit.
@@ -69,10 +64,9 @@ func movesCommand(r *runner, f *flags) action {
 			}
 		}
 		return r.eachRound(func(int) error {
-			rates := map[moveSetup]moveRate{} // parts share their setups
 			for _, name := range only() {
-				if err := m.compareRates(ctx, parts[name], rates); err != nil {
-					return err
+				if err := m.compare(ctx, parts[name]); err != nil {
+					return fmt.Errorf("%s: %w", name, err)
 				}
 			}
 			return nil
@@ -80,40 +74,45 @@ func movesCommand(r *runner, f *flags) action {
 	}
 }
 
-// compareRates adds the figures of two setups. It measures those that rates lacks.
-func (m *movesRun) compareRates(ctx context.Context, pair [2]moveSetup, rates map[moveSetup]moveRate) (err error) {
-	for _, setup := range pair {
-		if _, ok := rates[setup]; ok {
-			continue
-		}
-		if rates[setup], err = m.measureRate(ctx, setup); err != nil {
+// compare adds the figures of two new servers.
+func (m *movesRun) compare(ctx context.Context, pair [2]moveSetup) (err error) {
+	var players [2]*load.Loop
+	var servers [2]turnsServer
+	for i, setup := range pair {
+		servers[i].system = *setup.system
+		defer func() { err = cmp.Or(err, servers[i].stop()) }()
+		if players[i], err = m.seat(ctx, &servers[i], setup.fsync); err != nil {
 			return fmt.Errorf("%s: %w", setup.name, err)
 		}
-		m.progress.line("%s: %.0f moves a second", setup.name, rates[setup].saturated)
+		defer players[i].Close()
 	}
-	ours, theirs := rates[pair[0]], rates[pair[1]]
-	add := func(name string, a, b float64) {
-		m.add(fmt.Sprintf("%s to %s: %s", pair[0].name, pair[1].name, name), a).by(pair[1].system.Name, b)
+	_, errWarmUp := sustain(ctx, players, min(m.duration, 3*time.Second), m.tables)
+	all, errAll := sustain(ctx, players, m.duration, m.tables)
+	some, errSome := sustain(ctx, players, m.duration/2, m.atOnce)
+	if err := cmp.Or(errWarmUp, errAll, errSome); err != nil {
+		return err
 	}
-	add("moves a second", ours.saturated, theirs.saturated)
-	add(fmt.Sprintf("with %d under way", m.atOnce), ours.some, theirs.some)
-	add("their p99, ms", ours.p99, theirs.p99)
+	add := func(name string, of [2]load.Stats, value func(load.Stats) float64) {
+		m.add(fmt.Sprintf("%s to %s: %s", pair[0].name, pair[1].name, name), value(of[0])).by(pair[1].system.Name, value(of[1]))
+	}
+	perSecond := func(s load.Stats) float64 { return float64(s.Input.TotalCount()) / s.For.Seconds() }
+	add("moves a second", all, perSecond)
+	add(fmt.Sprintf("with %d under way", m.atOnce), some, perSecond)
+	add("their p99, ms", some, func(s load.Stats) float64 { return ms(time.Duration(s.Input.ValueAtQuantile(99))) })
 	return nil
 }
 
-// measureRate plays on a new server.
-func (m *movesRun) measureRate(ctx context.Context, setup moveSetup) (rate moveRate, err error) {
-	t := &turnsServer{system: *setup.system}
-	defer func() { err = cmp.Or(err, t.stop()) }()
-	if err := m.startTurns(ctx, t, setup.fsync != ""); err != nil {
-		return rate, err
+// seat starts a server, and fills its tables. Call the server's stop even if that fails.
+func (m *movesRun) seat(ctx context.Context, t *turnsServer, fsync string) (_ *load.Loop, err error) {
+	if err := m.startTurns(ctx, t, fsync != ""); err != nil {
+		return nil, err
 	}
-	if setup.fsync != "" {
-		err = t.server.withRedis(func(c *redis.Client) error { return c.ConfigSet(ctx, "appendfsync", setup.fsync).Err() })
+	if fsync != "" {
+		err = t.server.withRedis(func(c *redis.Client) error { return c.ConfigSet(ctx, "appendfsync", fsync).Err() })
 	}
 	addr, errAddr := netip.ParseAddrPort(strings.TrimPrefix(t.server.URL, "ws://"))
 	if err := errors.Join(err, errAddr); err != nil {
-		return rate, err
+		return nil, err
 	}
 	var protocol load.Protocol = load.Limpet{Kind: "table-journal", Guest: true}
 	if t.system.Client == network.Colyseus {
@@ -124,32 +123,37 @@ func (m *movesRun) measureRate(ctx context.Context, setup moveSetup) (rate moveR
 		InOrder: true, Joining: 25, Sources: 250,
 	})
 	if err != nil {
-		return rate, err
+		return nil, err
 	}
-	defer players.Close()
-	if err := players.Join(ctx); err != nil {
-		return rate, err
+	if err = players.Join(ctx); err == nil {
+		err = players.CatchUp(ctx, time.Second) // with the states that show the joins
 	}
-	if err := players.CatchUp(ctx, time.Second); err != nil { // with the states that show the joins
-		return rate, err
+	if err != nil {
+		players.Close()
+		return nil, err
 	}
-	_, _, errWarmUp := sustain(ctx, players, min(m.duration, 3*time.Second), m.tables)
-	var errAll, errSome error
-	rate.saturated, _, errAll = sustain(ctx, players, m.duration, m.tables)
-	rate.some, rate.p99, errSome = sustain(ctx, players, m.duration/2, m.atOnce)
-	return rate, cmp.Or(errWarmUp, errAll, errSome)
+	return players, nil
 }
 
-// sustain returns the moves a second while some are under way at all times, and their p99 in ms.
-func sustain(ctx context.Context, players *load.Loop, d time.Duration, atOnce int) (perSecond, p99 float64, err error) {
-	used, began := measureCPU([]pid{pid(os.Getpid())}), time.Now()
-	played, errPlay := players.TakeTurns(ctx, d, atOnce)
-	cpu, errCPU := used()
-	if err := cmp.Or(errPlay, errCPU); err != nil {
-		return 0, 0, err
+// sustain plays on each server for d, with so many moves under way at all times.
+func sustain(ctx context.Context, players [2]*load.Loop, d time.Duration, atOnce int) (sums [2]load.Stats, err error) {
+	for left := d; left > 0; left -= time.Second {
+		for i, p := range players {
+			used := measureCPU([]pid{pid(os.Getpid())})
+			played, errPlay := p.TakeTurns(ctx, min(left, time.Second), atOnce)
+			cpu, errCPU := used()
+			if err := cmp.Or(errPlay, errCPU); err != nil {
+				return sums, err
+			}
+			if share := cpu[0].Seconds() / played.For.Seconds(); share > maxGeneratorShare {
+				return sums, fmt.Errorf("the load generator has used %.0f%% of its CPU, so it may be the limit", 100*share)
+			}
+			if sums[i].Input != nil {
+				played.For += sums[i].For
+				played.Input.Merge(sums[i].Input)
+			}
+			sums[i] = played
+		}
 	}
-	if share := cpu[0].Seconds() / time.Since(began).Seconds(); share > maxGeneratorShare {
-		return 0, 0, fmt.Errorf("the load generator has used %.0f%% of its CPU, so it may be the limit", 100*share)
-	}
-	return float64(played.Input.TotalCount()) / played.For.Seconds(), ms(time.Duration(played.Input.ValueAtQuantile(99))), nil
+	return sums, nil
 }

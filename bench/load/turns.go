@@ -24,7 +24,7 @@ type turns struct {
 }
 
 // TakeTurns lets the rooms' players move in turn for d, as fast as the server responds, with atOnce moves under way.
-// Stats.Input has the time of each move.
+// It then waits for those. Stats.Input has the time of each move.
 func (l *Loop) TakeTurns(ctx context.Context, d time.Duration, atOnce int) (Stats, error) {
 	t := &l.turns
 	if t.tables == nil {
@@ -41,17 +41,16 @@ func (l *Loop) TakeTurns(ctx context.Context, d time.Duration, atOnce int) (Stat
 			return l.stats, err
 		}
 	}
-	played := l.stats
-	played.For = time.Since(began)
-	l.stats, t.active = newStats(), false
+	t.active = false
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	for len(t.idle) < len(t.tables) {
 		if err := l.turn(ctx, time.Second); err != nil {
-			return played, fmt.Errorf("%d moves have no result: %w", len(t.tables)-len(t.idle), err)
+			return l.stats, fmt.Errorf("%d moves have no result: %w", len(t.tables)-len(t.idle), err)
 		}
 	}
-	return played, nil
+	l.stats.For = time.Since(began)
+	return l.stats, nil
 }
 
 // move makes a move at the table that has waited longest.
