@@ -84,9 +84,7 @@ func (m *Mirror) visitPointer(k Key, p unsafe.Pointer) {
 
 func (m *Mirror) visitValue(k Key, p unsafe.Pointer) {
 	i, known := m.visit(k)
-	if i%group == 0 { // the following slots are probably next
-		m.prefetch(i, min(i+group, len(m.table.keys)))
-	}
+	m.prefetch(i) // the following slots are probably next
 	if !known || !m.same(i, p) {
 		m.update(i, k, p)
 	}

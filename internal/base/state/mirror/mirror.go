@@ -208,26 +208,20 @@ func (m *Mirror) release(i int) {
 	}
 }
 
-// group is the number of rows that are compared or prefetched together.
+// group is the number of plain rows that are compared together.
 const group = 64
 
-// prefetch loads the rows of the slots [from, to), and what they refer to, as far as that is scattered in memory. Each loop
-// overlaps its cache misses.
-func (m *Mirror) prefetch(from, to int) {
-	if m.shape.indirect {
-		for _, p := range m.pointers[from:to] {
-			prefetch.Bytes(p, m.shape.row.size)
-		}
+// ahead is the number of slots by which a prefetch precedes a comparison. A processor drops prefetches that come all at once.
+const ahead = 6
+
+// prefetch loads what the comparisons after that of slot i will read, as far as it is scattered in memory.
+func (m *Mirror) prefetch(i int) {
+	if i += ahead; i < len(m.pointers) {
+		prefetch.Bytes(m.pointers[i], m.shape.row.size)
 	}
-	if m.targets == nil {
-		return
-	}
-	all := m.targets[from:to]
-	for i := range all {
-		prefetch.Slice(all[i].list)
-	}
-	for i := range all {
-		for _, x := range all[i].list {
+	if i+ahead < len(m.targets) {
+		prefetch.Slice(m.targets[i+ahead].list)
+		for _, x := range m.targets[i].list {
 			prefetch.Bytes(x.at, x.size)
 			prefetch.Bytes(x.copy, x.size)
 		}
@@ -250,8 +244,8 @@ func (m *Mirror) scanList(n int) {
 		if !m.shape.indirect && row.simple() && equal(m.element(from), row.index(m.copies, from), uintptr(to-from)*row.size) {
 			continue
 		}
-		m.prefetch(from, to)
 		for i := from; i < to; i++ {
+			m.prefetch(i)
 			if p := m.element(i); !m.same(i, p) {
 				m.update(i, Key{Number: uint64(i)}, p)
 			}

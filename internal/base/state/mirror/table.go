@@ -127,8 +127,8 @@ func (m *Mirror) scanMap(p unsafe.Pointer) {
 	t.order, t.next, t.misses = t.order[:0], 0, 0
 	m.visitAll(p)
 	for i, s := range t.states {
-		if i%group == 0 && m.shape.indirect { // other rows have been compared
-			m.prefetch(i, min(i+group, len(t.states)))
+		if m.shape.indirect { // other rows have been compared
+			m.prefetch(i)
 		}
 		switch {
 		case s == vacant:
@@ -150,9 +150,7 @@ func (m *Mirror) scanMap(p unsafe.Pointer) {
 func (m *Mirror) scanRows() {
 	t := m.table
 	for i, s := range t.states {
-		if i%group == 0 {
-			m.prefetch(i, min(i+group, len(t.states)))
-		}
+		m.prefetch(i)
 		if s == taken && !m.same(i, m.pointers[i]) {
 			m.update(i, t.keys[i], m.pointers[i])
 		}
