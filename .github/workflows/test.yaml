@@ -52,7 +52,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        suite: [replay, long, lint, docs, systems, e2e, operations, realtime, csharp, godot, sim-redis, valkey, network, portable, browser, firefox-webkit, bench, hostile, race, mutations, sim, fuzz]
+        suite: [replay, long, lint, docs, e2e, realtime, operations, csharp, godot, sim-redis, valkey, network, portable, browser, firefox-webkit, bench, hostile, race, systems, mutations, sim, fuzz]
     uses: ./.github/workflows/make.yaml
     with:
       command: KILLS=20 test/summarize ${{ matrix.suite }} # only the engines' suites read KILLS

@@ -52,6 +52,9 @@ func TestASparseBodyHasTheSameEncoding(t *testing.T) {
 		if s.State != nil {
 			s.State = RawState{1}
 		}
+		if s.Newer != nil {
+			s.Newer.State = RawState{1}
+		}
 		if got, want := MustEncode(s.Sparse()), MustEncode(&s); !bytes.Equal(got, want) {
 			t.Fatalf("%+v:\ngot  %x\nwant %x", s, got, want)
 		}
