@@ -76,15 +76,15 @@ func TestCIRunsEverySuiteOnce(t *testing.T) {
 	t.Parallel()
 	for _, command := range []string{".ci/run", "make -s test-all"} {
 		r := newCIRepo(t)
-		all, spare := r.listed("."), r.listed("spare")
+		all := r.listed(".")
 		phaseOf := map[string]string{}
-		most := map[string]int{"quick": 1, "busy": 1, "compute": 2, "spare": 1, "clock": 3, "browser": 1, "alone": 1}
+		most := map[string]int{"quick": 1, "busy": 1, "compute": 2, "clock": 3, "browser": 1, "alone": 1}
 		for phase := range most {
 			for _, suite := range r.listed(phase) {
 				phaseOf[suite] = phase
 			}
 		}
-		out := r.must("MEETING='" + strings.Join(append(r.listed("clock")[:3], spare[0]), " ") + "' " + command)
+		out := r.must("MEETING='" + strings.Join(r.listed("clock")[:3], " ") + "' " + command)
 		if totals := fmt.Sprintf("\n%d passed, 0 failed\n", 2*len(all)); !strings.HasSuffix(out, totals) {
 			t.Errorf("the output of %s does not end with %q:\n%s", command, totals, out)
 		}
@@ -99,9 +99,8 @@ func TestCIRunsEverySuiteOnce(t *testing.T) {
 			for _, suite := range running {
 				in[phaseOf[suite]]++
 			}
-			mayMeet := len(in) == 1 || len(in) == 2 && in["spare"] > 0 && in["clock"]+in["browser"] > 0
 			for phase, n := range in {
-				if n > most[phase] || !mayMeet {
+				if n > most[phase] || len(in) > 1 {
 					t.Errorf("%s runs %v side by side", command, running)
 				}
 			}
@@ -118,7 +117,7 @@ func TestCIFailsWithAnySuite(t *testing.T) {
 	t.Parallel()
 	r := newCIRepo(t)
 	totals := fmt.Sprintf("\n%d passed, 1 failed\n", 2*len(r.listed("."))-1)
-	for _, phase := range []string{"quick", "compute", "spare", "clock"} {
+	for _, phase := range []string{"quick", "compute", "clock"} {
 		suite := r.listed(phase)[1]
 		out, err := r.shell("FAILING=" + suite + " .ci/run")
 		if err == nil || !strings.HasSuffix(out, totals) || !strings.Contains(out, "\n"+suite+": failed\n") {
