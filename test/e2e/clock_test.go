@@ -6,6 +6,7 @@ import (
 	"context"
 	"path/filepath"
 	"strconv"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -46,7 +47,8 @@ func TestHostWithAClockBehind(t *testing.T) {
 	if off := metric(ctx, t, behind, "limpet_clock_ahead_seconds"); off > -3599 || off < -3601 {
 		t.Errorf("the host is %v s ahead of the store, want an hour behind", off)
 	}
-	if said := get(ctx, t, behind.Ops("/readyz"), ""); !strings.Contains(said, "this machine's clock is 1h0m0s behind the store's") {
+	warning := regexp.MustCompile(`this machine's clock is (1h0m0|59m59)(\.\d+)?s behind the store's`) // within a round trip
+	if said := get(ctx, t, behind.Ops("/readyz"), ""); !warning.MatchString(said) {
 		t.Errorf("the host is ready with %s", said)
 	}
 
