@@ -5,8 +5,8 @@ package e2e
 import (
 	"context"
 	"path/filepath"
-	"strconv"
 	"regexp"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
