@@ -103,7 +103,7 @@ export async function isPlainForAll(browser, at) {
     const page = await open(browser, at, how, { ...ANSWERS, '/v1/health': FULL });
     for (const name of names) {
       await page.evaluate((hash) => { location.hash = hash; }, name);
-      await page.locator(`.page:not([hidden]) :is(td, .events li, .records li):visible`).first().waitFor();
+      await page.locator(`.page:not([hidden]) :is(td, .events li, .records li, #table-forms input):visible`).first().waitFor();
       if (name.startsWith('players')) await page.locator(name === 'players' ? '#results a' : '#player-data input').first().waitFor();
       await fits(page, name);
       assert.equal(await page.locator('img[src=x]').count(), 0, `markup in a name on ${name}`);
