@@ -11,8 +11,8 @@ import (
 // A gateway crashes, and the others need several times the grace period to accept its players.
 func TestScriptedNobodyLosesHerSeatInACrowd(t *testing.T) {
 	runDurableScript(t, func(s *script, d rooms.Durability) {
-		const players, grace = 40, 4 * time.Second
-		s.gatewayFlags = append(s.gatewayFlags, "--accepts", "4")
+		const players, grace = 50, 4 * time.Second
+		s.gatewayFlags = append(s.gatewayFlags, "--accepts", "3")
 		kind := puppetKind("hall", d, cues{"Leave": func(c cue) { c.notef("%s has left", c.member.User()) }})
 		kind.Grace, kind.MaxMembers = grace, players
 		s.serve(kind)
