@@ -217,7 +217,8 @@ func (p *stormPlayers) awaitResumes(ctx context.Context) error {
 	left, progress := len(p.fleet.Players), time.Now()
 	if err := poll(ctx, 20*time.Millisecond, func() (bool, error) {
 		was := left
-		if p.locked(func() { left = len(p.fleet.Players) - len(p.resumed) }); left < was {
+		p.locked(func() { left = len(p.fleet.Players) - len(p.resumed) })
+		if left < was {
 			progress = time.Now()
 		} else if time.Since(progress) > time.Minute {
 			return false, errors.New("none has for a minute")

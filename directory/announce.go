@@ -29,10 +29,11 @@ const minLoadChange = 5
 
 // tells reports whether l differs enough from was to be announced.
 func (l Load) tells(was Load) bool {
-	return l.Rooms != was.Rooms || l.Members != was.Members || l.Full != was.Full || l.Crowded != was.Crowded || l.Store != was.Store ||
-		distance(l.CPU, was.CPU) >= minLoadChange || distance(l.Memory, was.Memory) >= minLoadChange ||
-		l.MaxConnections != was.MaxConnections ||
-		20*uint64(distance(l.Connections, was.Connections)) > uint64(max(l.Connections, was.Connections))
+	counts := l.Rooms != was.Rooms || l.Members != was.Members || l.MaxConnections != was.MaxConnections
+	state := l.Full != was.Full || l.Crowded != was.Crowded || l.Store != was.Store
+	usage := distance(l.CPU, was.CPU) >= minLoadChange || distance(l.Memory, was.Memory) >= minLoadChange
+	connections := 20*uint64(distance(l.Connections, was.Connections)) > uint64(max(l.Connections, was.Connections))
+	return counts || state || usage || connections
 }
 
 func distance[T uint8 | uint32](a, b T) T { return max(a, b) - min(a, b) }

@@ -155,7 +155,8 @@ func CheckLabels(labels map[string]string) error {
 // appendPlacing appends the optional part of the metadata, unless all its fields are zero.
 func appendPlacing(b []byte, n *Node) []byte {
 	more := n.hasFieldsAfterPlacing() // so none can be omitted
-	if !more && n.Load.Memory == 0 && !n.Load.Full && !n.Load.Crowded && len(n.Placements) == 0 && len(n.Labels) == 0 && n.Load.Store == (Store{}) &&
+	atEase := n.Load.Memory == 0 && !n.Load.Full && !n.Load.Crowded
+	if !more && atEase && len(n.Placements) == 0 && len(n.Labels) == 0 && n.Load.Store == (Store{}) &&
 		n.Load.MaxConnections == 0 {
 		return b
 	}

@@ -62,10 +62,11 @@ func (p Colyseus) Take(l *Loop, c *Client, in []byte) (int, error) {
 		return upgraded(c, in)
 	}
 	msg, n, err := message(in)
-	if n == 0 || err != nil || l.answersPing(c, in, msg) || len(msg) == 0 {
+	if n == 0 || err != nil {
 		return n, err
 	}
 	switch {
+	case l.answersPing(c, in, msg), len(msg) == 0:
 	case msg[0] == colyseusJoin:
 		l.send(c, frame(l.scratch[:0], []byte{colyseusJoin}))
 		l.joined(c, &c.seats[0])

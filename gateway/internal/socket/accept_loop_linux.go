@@ -87,8 +87,8 @@ func (l *loopListener) Accept() (net.Conn, error) {
 		srv, now := l.paced.srv, time.Now()
 		next := l.queue.next(now)
 		fd, from, others := next.fd, next.from, len(l.queue.waiting) > 0
-		// Only then is it worth a system call.
-		useless := (srv.cfg.TLS != nil || srv.accepts.Backlogged(now) || others) && l.isAbandoned(fd)
+		worthChecking := srv.cfg.TLS != nil || srv.accepts.Backlogged(now) || others // it takes a system call
+		useless := worthChecking && l.isAbandoned(fd)
 		if !useless && l.paced.waitTurn(from, others) {
 			if !l.inherited(fd) {
 				setSocketOptions(fd)

@@ -66,7 +66,8 @@ func (e *encoder) flat(v reflect.Value, n *node) error {
 
 // ints encodes the elements of a list from memory if they are ints, as those of most boards are. It reports whether it has.
 func (e *encoder) ints(v reflect.Value, n *node) bool {
-	if n.elem.class != signed || n.elem.t.Kind() != reflect.Int || v.Len() == 0 || !v.Index(0).CanAddr() {
+	areInts := n.elem.class == signed && n.elem.t.Kind() == reflect.Int
+	if !areInts || v.Len() == 0 || !v.Index(0).CanAddr() {
 		return false
 	}
 	for _, x := range unsafe.Slice((*int)(v.Index(0).Addr().UnsafePointer()), v.Len()) {
