@@ -96,7 +96,7 @@ func (s *server) closeStored(ctx context.Context, call Call[api.RoomOrder, api.R
 func (s *server) forget(ctx context.Context, o api.RoomOrder) (knew bool) {
 	ctx, cancel := context.WithTimeout(ctx, findTimeout)
 	defer cancel()
-	for _, got := range hostForget.atAll(ctx, s, s.hosts(), o) {
+	for _, got := range atAll(ctx, s, hostForget, s.hosts(), o) {
 		knew = knew || got.Value.V // a host that does not respond finds out from the store
 	}
 	return knew

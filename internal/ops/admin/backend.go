@@ -48,7 +48,7 @@ func (s *server) serveBackends() {
 }
 
 // atID executes a command on the node with the given ID.
-func (c Call[O, A]) atID(ctx context.Context, s *server, id directory.NodeID, cmd O) (a A, err error) {
+func atID[O, A any](ctx context.Context, s *server, c Call[O, A], id directory.NodeID, cmd O) (a A, err error) {
 	n := s.Cluster.Members.View().Node(id)
 	if n == nil {
 		return a, &dispatch.NotSentError{Err: errGone}
@@ -64,24 +64,24 @@ type backendHosts struct{ s *server }
 func (b backendHosts) Count() int { return len(b.s.hosts()) }
 
 func (b backendHosts) Command(ctx context.Context, id directory.NodeID, o api.CommandOrder) ([]byte, error) {
-	return hostCommand.atID(ctx, b.s, id, o)
+	return atID(ctx, b.s, hostCommand, id, o)
 }
 
 func (b backendHosts) MadeBy(ctx context.Context, id directory.NodeID, o api.MadeByOrder) (bool, error) {
-	return hostMadeBy.atID(ctx, b.s, id, o)
+	return atID(ctx, b.s, hostMadeBy, id, o)
 }
 
 func (b backendHosts) TicketIssued(ctx context.Context, id directory.NodeID, o api.RoomOrder) error {
-	_, err := hostTicketIssued.atID(ctx, b.s, id, o)
+	_, err := atID(ctx, b.s, hostTicketIssued, id, o)
 	return err
 }
 
 func (b backendHosts) Room(ctx context.Context, id directory.NodeID, o api.RoomOrder) (api.RoomDetail, error) {
-	return hostRoom.atID(ctx, b.s, id, o)
+	return atID(ctx, b.s, hostRoom, id, o)
 }
 
 func (b backendHosts) ShownState(ctx context.Context, id directory.NodeID, o api.RoomOrder) (api.ShownState, error) {
-	return hostShownState.atID(ctx, b.s, id, o)
+	return atID(ctx, b.s, hostShownState, id, o)
 }
 
 func (b backendHosts) ListRooms(ctx context.Context, o api.ListOrder) []dispatch.Result[api.RoomList] {

@@ -22,6 +22,7 @@ import (
 )
 
 // Call is a node-to-node command with the argument O and the result A. Any node can send it to any other.
+// Its methods are compiled once for each command, so they leave all they can to functions without type parameters.
 type Call[O, A any] struct {
 	name string
 	do   func(*server, context.Context, O) (A, error)
@@ -90,27 +91,38 @@ func (c Call[O, A]) at(ctx context.Context, s *server, n *directory.Node, cmd O)
 		a.V, err = c.do(s, ctx, cmd)
 		return a, err
 	}
+	send := callWhole
 	if c.large {
-		return c.over(ctx, s.Cluster, n, cmd, s.parts.call)
+		send = s.parts.call
 	}
-	return c.over(ctx, s.Cluster, n, cmd, callWhole)
+	err = forward(ctx, s.Cluster, n, send, c.name, cmd, &a)
+	return a, err
 }
 
 // atAll executes the command on all the given nodes concurrently.
-func (c Call[O, A]) atAll(ctx context.Context, s *server, nodes []*directory.Node, cmd O) []dispatch.Result[api.Relayed[A]] {
+func atAll[O, A any](ctx context.Context, s *server, c Call[O, A], nodes []*directory.Node, cmd O) []dispatch.Result[api.Relayed[A]] {
 	return dispatch.All(ctx, nodes, func(n *directory.Node) (api.Relayed[A], error) {
 		return c.at(ctx, s, n, cmd)
 	})
 }
 
-// atAny executes the command on one host. It prefers this node, then hosts with the same build, unless they drain. It tries the next host
-// if one is unreachable, or runs a release that does not support the command.
+// atAny executes the command on one host, as tryHosts picks it.
 func (c Call[O, A]) atAny(ctx context.Context, s *server, cmd O) (a api.Relayed[A], err error) {
 	return c.atOneOf(ctx, s, s.hosts(), cmd)
 }
 
 // atOneOf is like atAny, for some of the hosts.
 func (c Call[O, A]) atOneOf(ctx context.Context, s *server, hosts []*directory.Node, cmd O) (a api.Relayed[A], err error) {
+	err = s.tryHosts(ctx, hosts, func(n *directory.Node) (err error) {
+		a, err = c.at(ctx, s, n, cmd)
+		return err
+	})
+	return a, err
+}
+
+// tryHosts calls ask for one host. It prefers this node, then hosts with the same build, unless they drain. It tries the next host
+// if one is unreachable, or runs a release that does not support the command.
+func (s *server) tryHosts(ctx context.Context, hosts []*directory.Node, ask func(*directory.Node) error) (err error) {
 	hosts = slices.Clone(hosts)
 	mine := version.Build()
 	rank := func(n *directory.Node) int {
@@ -128,7 +140,7 @@ func (c Call[O, A]) atOneOf(ctx context.Context, s *server, hosts []*directory.N
 	err = wire.Refuse(wire.CodeUnavailable, "no room host is known")
 	var sent dispatch.Delivery
 	for _, n := range hosts {
-		if a, err = c.at(ctx, s, n, cmd); err == nil {
+		if err = ask(n); err == nil {
 			break
 		}
 		sent.Failed(err)
@@ -136,13 +148,13 @@ func (c Call[O, A]) atOneOf(ctx context.Context, s *server, hosts []*directory.N
 			break
 		}
 	}
-	return a, sent.Outcome(err)
+	return sent.Outcome(err)
 }
 
 // Ask executes the command on another node.
-func (c Call[O, A]) Ask(ctx context.Context, from *daemon.Cluster, n *directory.Node, cmd O) (A, error) {
-	a, err := c.over(ctx, from, n, cmd, callWhole)
-	return a.V, err
+func (c Call[O, A]) Ask(ctx context.Context, from *daemon.Cluster, n *directory.Node, cmd O) (a A, err error) {
+	err = forward(ctx, from, n, callWhole, c.name, cmd, &a)
+	return a, err
 }
 
 // callCommand is the link call that forwards a command to the node that executes it.
@@ -174,24 +186,24 @@ func callWhole(ctx context.Context, l *link.Link, cmd forwardedCall) ([]byte, er
 	return l.Call(ctx, callCommand, call)
 }
 
-func (c Call[O, A]) over(ctx context.Context, from *daemon.Cluster, n *directory.Node, cmd O, send sender) (api.Relayed[A], error) {
-	var a api.Relayed[A]
+// forward sends the command op to n, and decodes the response into result.
+func forward(ctx context.Context, from *daemon.Cluster, n *directory.Node, send sender, op string, cmd, result any) error {
 	body, err := json.Marshal(cmd)
 	if err != nil {
-		return a, fmt.Errorf("encode command: %w", err)
+		return fmt.Errorf("encode command: %w", err)
 	}
 	l, err := reach(ctx, from.Mesh, n)
 	if err != nil {
-		return a, &dispatch.NotSentError{Err: err}
+		return &dispatch.NotSentError{Err: err}
 	}
-	reply, err := send(ctx, l, forwardedCall{Op: c.name, Body: body})
+	reply, err := send(ctx, l, forwardedCall{Op: op, Body: body})
 	if err != nil {
-		return a, fmt.Errorf("call %s: %w", n.ID.Name(), err)
+		return fmt.Errorf("call %s: %w", n.ID.Name(), err)
 	}
-	if err := json.Unmarshal(reply, &a); err != nil {
-		return a, fmt.Errorf("decode response of %s: %w", n.ID.Name(), err)
+	if err := json.Unmarshal(reply, result); err != nil {
+		return fmt.Errorf("decode response of %s: %w", n.ID.Name(), err)
 	}
-	return a, nil
+	return nil
 }
 
 const reachTimeout = 5 * time.Second

@@ -126,7 +126,7 @@ func (s *server) askForEvents(ctx context.Context, o api.EventsOrder, now time.T
 	ctx, cancel := context.WithTimeout(ctx, historyTimeout)
 	defer cancel()
 	all.Missing = []api.Unreached{}
-	for _, got := range nodeEvents.atAll(ctx, s, s.nodes(), o) {
+	for _, got := range atAll(ctx, s, nodeEvents, s.nodes(), o) {
 		all.Asked++
 		if got.Err != nil {
 			all.Missing = append(all.Missing, got.Missing())

@@ -153,7 +153,7 @@ func (s *server) addSharedLag(ctx context.Context, all *api.Events, nodes []*dir
 	ctx, cancel := context.WithTimeout(ctx, historyTimeout)
 	defer cancel()
 	order := sharedLagOrder{api.EventsOrder{Period: o.Period, User: p.User, Most: maxEvents}, vs.rooms()}
-	for _, got := range nodeLag.atAll(ctx, s, nodes, order) {
+	for _, got := range atAll(ctx, s, nodeLag, nodes, order) {
 		if got.Err != nil {
 			all.Answered--
 			all.Missing = append(all.Missing, got.Missing())

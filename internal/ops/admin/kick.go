@@ -61,7 +61,7 @@ func (s *server) expelEverywhere(ctx context.Context, o expelCommand) (a api.Exp
 	defer cancel()
 	a.Rooms = []string{}
 	for range 2 {
-		all := nodeExpel.atAll(ctx, s, s.nodes(), o)
+		all := atAll(ctx, s, nodeExpel, s.nodes(), o)
 		a.Reached = reached(all, func(one *api.Relayed[api.Expelled]) {
 			a.Rooms = append(a.Rooms, one.V.Rooms...)
 			a.Connections += one.V.Connections

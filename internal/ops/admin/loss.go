@@ -28,7 +28,7 @@ func (s *server) loss(ctx context.Context, _ Nothing) (api.Loss, error) {
 	if len(hosts) == 0 {
 		return all, errNoHost
 	}
-	for _, got := range hostLoss.atAll(ctx, s, hosts, nil) {
+	for _, got := range atAll(ctx, s, hostLoss, hosts, nil) {
 		if got.Err != nil {
 			all.Unreached = append(all.Unreached, got.Missing())
 			continue
@@ -48,7 +48,7 @@ func (s *server) loss(ctx context.Context, _ Nothing) (api.Loss, error) {
 func (s *server) acceptLoss(ctx context.Context, _ Nothing) (all api.LossAccepted, err error) {
 	err = errNoHost
 	answered := false
-	for _, got := range hostAcceptLoss.atAll(ctx, s, s.hosts(), nil) {
+	for _, got := range atAll(ctx, s, hostAcceptLoss, s.hosts(), nil) {
 		if got.Err != nil {
 			err = got.Err
 			continue

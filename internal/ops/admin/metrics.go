@@ -44,7 +44,7 @@ func (s *server) gatherAll() ([]*dto.MetricFamily, error) {
 	for _, gone := range slices.Concat(s.Cluster.Members.Lost(), s.Cluster.Members.Died()) {
 		up[gone.ID.Name()] = 0
 	}
-	for _, r := range nodeMetrics.atAll(ctx, s, s.nodes(), nil) {
+	for _, r := range atAll(ctx, s, nodeMetrics, s.nodes(), nil) {
 		switch name := r.Node.ID.Name(); {
 		case up[name] == 1: // a restarted node and its predecessor can both be in the view
 		case r.Err != nil:

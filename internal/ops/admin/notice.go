@@ -63,7 +63,7 @@ func (s *server) sendNotice(ctx context.Context, n noticeCommand) (a api.Heard, 
 			gateways = append(gateways, node)
 		}
 	}
-	answers := gatewayNotice.atAll(ctx, s, gateways, n)
+	answers := atAll(ctx, s, gatewayNotice, gateways, n)
 	for _, one := range answers {
 		if reason.Of(one.Err) == reason.NoticeKeyUsed {
 			return a, one.Err

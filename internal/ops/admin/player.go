@@ -58,7 +58,7 @@ func (s *server) findPlayer(ctx context.Context, nodes []*directory.Node, user s
 	ctx, cancel := context.WithTimeout(ctx, playerTimeout)
 	defer cancel()
 	p := api.Player{User: user, Connections: []api.Connection{}, Places: []api.Place{}, Missing: []api.Unreached{}}
-	for _, got := range nodePlayer.atAll(ctx, s, nodes, api.PlayerName{User: user}) {
+	for _, got := range atAll(ctx, s, nodePlayer, nodes, api.PlayerName{User: user}) {
 		p.Asked++
 		if got.Err != nil {
 			p.Missing = append(p.Missing, got.Missing())

@@ -30,7 +30,7 @@ func (s *server) rebalance(ctx context.Context, o api.BalanceOrder) (all api.Bal
 	ctx, cancel := context.WithTimeout(ctx, balanceTimeout)
 	defer cancel()
 	all.Hosts, all.Missing = []api.Relayed[api.BalanceStatus]{}, []api.Unreached{}
-	for _, got := range hostRebalance.atAll(ctx, s, s.hosts(), o) {
+	for _, got := range atAll(ctx, s, hostRebalance, s.hosts(), o) {
 		all.Asked++
 		if got.Err != nil {
 			all.Missing = append(all.Missing, got.Missing())

@@ -39,7 +39,7 @@ var nodeClaim = readCall("rollout_claim", func(s *server, _ context.Context, c a
 func (s *server) offerClaim(ctx context.Context, c api.RolloutClaim) (claims []api.RolloutClaim) {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
-	for _, a := range nodeClaim.atAll(ctx, s, s.nodes(), c) {
+	for _, a := range atAll(ctx, s, nodeClaim, s.nodes(), c) {
 		if a.Err == nil {
 			claims = append(claims, a.Value.V)
 		}

@@ -35,7 +35,10 @@ var extraTime = map[string]time.Duration{
 
 // Route is an endpoint of the API, with the request type Q and the response type A. A POST carries the request in its
 // body. A GET carries it in the URL query, with the fields' JSON names as parameters.
-type Route[Q, A any] struct {
+type Route[Q, A any] struct{ to target }
+
+// target is a Route without its types.
+type target struct {
 	method, path string
 	changes      bool // it can change the cluster
 }
@@ -86,7 +89,7 @@ var routes []func(*server)
 func serve[Q, A any](role opshttp.Role, pattern string, handler func(*server) http.Handler) Route[Q, A] {
 	routes = append(routes, func(s *server) { s.Ops.HandleRole(role, pattern, handler(s)) })
 	method, path, _ := strings.Cut(pattern, " ")
-	return Route[Q, A]{method, path, method == http.MethodPost && role != opshttp.RoleRead}
+	return Route[Q, A]{target{method, path, method == http.MethodPost && role != opshttp.RoleRead}}
 }
 
 // reasonHeader carries the reason.Code of an error response, if it has one.

@@ -34,7 +34,7 @@ func (s *server) trends(ctx context.Context, q api.TrendsRequest) (api.Trends, e
 	}
 	var samples []trend.Samples
 	last := trend.Latest(s.Cluster.Mesh.Clock().At(time.Now()))
-	r := reached(nodeSamples.atAll(ctx, s, nodes[:min(len(nodes), maxFleet)], last),
+	r := reached(atAll(ctx, s, nodeSamples, nodes[:min(len(nodes), maxFleet)], last),
 		func(a *api.Relayed[trend.Samples]) { samples = append(samples, a.V) })
 	t := trend.Combine(last, roles, samples)
 	t.Reached = r

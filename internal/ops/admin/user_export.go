@@ -52,7 +52,7 @@ type userRooms struct {
 // userRooms asks all hosts for them.
 func (s *server) userRooms(ctx context.Context, user string) (all userRooms, err error) {
 	byName := map[string]api.UserRoom{}
-	asked := reached(hostUserRooms.atAll(ctx, s, s.hosts(), api.UserOrder{User: user}), func(one *api.Relayed[[]api.UserRoom]) {
+	asked := reached(atAll(ctx, s, hostUserRooms, s.hosts(), api.UserOrder{User: user}), func(one *api.Relayed[[]api.UserRoom]) {
 		for _, r := range one.V {
 			was := byName[r.Room]
 			byName[r.Room] = api.UserRoom{Room: r.Room, Own: r.Own, Deletes: r.Deletes || was.Deletes, Exports: r.Exports || was.Exports, Seats: r.Seats}
@@ -113,7 +113,7 @@ func (s *server) tellAbout(ctx context.Context, room, command, user string) ([]b
 	}
 	var id wire.Instance
 	rand.Read(id[:])
-	return hostCommand.atStarted(ctx, s, room, api.CommandOrder{Room: room, ID: id[:], Data: data})
+	return atStarted(ctx, s, hostCommand, room, api.CommandOrder{Room: room, ID: id[:], Data: data})
 }
 
 // inRoom adds a room's name to an error, and keeps its code.

@@ -47,7 +47,7 @@ func (s *server) freeSeat(ctx context.Context, found api.Exported) error {
 	if err != nil {
 		return wire.Refuse(wire.CodeUnavailable, "a host of an earlier release cannot find seats")
 	}
-	_, err = hostKick.atStarted(ctx, s, found.Room, api.RoomOrder{Room: found.Room, Member: member, Reason: deletedReason})
+	_, err = atStarted(ctx, s, hostKick, found.Room, api.RoomOrder{Room: found.Room, Member: member, Reason: deletedReason})
 	if hasLeft := err != nil && wire.CodeOf(err).Code == wire.CodeBadRequest; hasLeft || dispatch.IsNoRoom(err) {
 		return nil
 	}
