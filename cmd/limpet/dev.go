@@ -160,11 +160,20 @@ func goRun(executable string) bool {
 	return strings.Contains(filepath.ToSlash(executable), "/go-build")
 }
 
+// isDemo reports whether this program is the one that cmd/demo builds.
+func isDemo(executable string) bool {
+	this, errThis := os.Stat(executable)
+	built, errBuilt := os.Stat(filepath.Join("bin", process.Exe("limpet")))
+	return errThis == nil && errBuilt == nil && os.SameFile(this, built)
+}
+
 // typed returns the command that the user types to run this program.
 func typed(executable string) string {
 	_, err := os.Stat("cmd/limpet")
 	module, _ := os.ReadFile("go.mod")
 	switch tool := "github.com/limpet-games/limpet/cmd/limpet"; {
+	case isDemo(executable):
+		return filepath.Join("bin", "limpet")
 	case !goRun(executable):
 		return "limpet"
 	case err == nil:

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/limpet-games/limpet/cmd/limpet/internal/gobuild"
+	"github.com/limpet-games/limpet/cmd/internal/gobuild"
 )
 
 // shippedGame has all that limpet build links into a game.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/limpet-games/limpet/cmd/limpet/internal/gobuild"
+	"github.com/limpet-games/limpet/cmd/internal/gobuild"
 	"github.com/limpet-games/limpet/internal/node/flags"
 	"github.com/limpet-games/limpet/internal/program/cli"
 )

@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/limpet-games/limpet/cmd/internal/gobuild"
 	"github.com/limpet-games/limpet/cmd/limpet/internal/dev"
-	"github.com/limpet-games/limpet/cmd/limpet/internal/gobuild"
 	"github.com/limpet-games/limpet/cmd/limpet/internal/typescript"
 	"github.com/limpet-games/limpet/internal/base/state/schema"
 	"github.com/limpet-games/limpet/internal/base/sys/textfile"

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/limpet-games/limpet/cmd/internal/gobuild"
 	"github.com/limpet-games/limpet/cmd/limpet/internal/dev"
-	"github.com/limpet-games/limpet/cmd/limpet/internal/gobuild"
 	"github.com/limpet-games/limpet/cmd/limpet/internal/typescript"
 	"github.com/limpet-games/limpet/cmd/limpet/internal/vet"
 	"github.com/limpet-games/limpet/internal/base/state/schema"

@@ -1,6 +1,6 @@
 // Command words is a room host for the sample game Words, which has global rooms and is therefore not a part of roomd.
 //
-//	go run ./cmd/limpet dev --roomd ./cmd/words --pages games/words/web
+//	go run ./cmd/demo --roomd ./cmd/words --pages games/words/web
 //
 // The variable PUSH_URL names the service that notifies phones.
 package main

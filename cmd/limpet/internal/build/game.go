@@ -14,8 +14,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/limpet-games/limpet/cmd/internal/gobuild"
 	"github.com/limpet-games/limpet/cmd/limpet/internal/bundle"
-	"github.com/limpet-games/limpet/cmd/limpet/internal/gobuild"
 	"github.com/limpet-games/limpet/cmd/limpet/internal/vet"
 	"github.com/limpet-games/limpet/internal/program/ship/notices"
 )

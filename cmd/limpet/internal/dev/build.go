@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/limpet-games/limpet/cmd/limpet/internal/gobuild"
+	"github.com/limpet-games/limpet/cmd/internal/gobuild"
 	"github.com/limpet-games/limpet/internal/base/sys/process"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/limpet-games/limpet/cmd/limpet/internal/gobuild"
+	"github.com/limpet-games/limpet/cmd/internal/gobuild"
 	"github.com/limpet-games/limpet/cmd/limpet/internal/typescript"
 	"github.com/limpet-games/limpet/internal/ops/admin"
 	"github.com/limpet-games/limpet/internal/ops/api"
@@ -37,7 +37,6 @@ func (c *Cluster) watch(ctx context.Context) {
 			c.out.Event("dev", "%v; the previous build keeps running", err)
 		case same:
 			c.out.Event("dev", "the build is unchanged; no reload needed")
-			c.vet(ctx) // a comment may have silenced a finding
 		default:
 			c.plays = sum
 			c.out.Event("dev", "hot reload took %.1f s: the new build plays", time.Since(began).Seconds())
@@ -65,7 +64,7 @@ func buildOutput(err error) string {
 	return ""
 }
 
-// build builds the game and returns its program. With Watch, it omits the build ID, so that identical code gives identical binaries.
+// build builds the game and returns its program.
 func (c *Cluster) build(ctx context.Context) (program string, err error) {
 	goflags, tags := gobuild.UserFlags(ctx), []string{gobuild.Dev}
 	if c.cfg.Redis == "" {
@@ -76,7 +75,7 @@ func (c *Cluster) build(ctx context.Context) (program string, err error) {
 	case c.cfg.Debug:
 		flags = debugFlags(ctx, c.cfg.Roomd)
 	case c.cfg.Watch:
-		flags = append(flags, "-ldflags=-s -w -buildid=", "-buildvcs=false")
+		flags = append(flags, "-buildvcs=false")
 	}
 	flags = append(flags, gobuild.Tags(goflags, tags...))
 	if !c.cfg.Watch {

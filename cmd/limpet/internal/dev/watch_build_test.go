@@ -56,7 +56,7 @@ func TestWatchRunsWhatBuilds(t *testing.T) {
 	}
 	g.write("main.go", "package main\n\nfunc main() {}\n")
 	said("the new build plays")
-	g.write("main.go", "package main\n\nfunc main() {} // as before\n")
+	g.write("main.go", "package main\n\nfunc main() {}\n")
 	said("the build is unchanged")
 	if restarts.Load() != 1 {
 		t.Errorf("%d restarts, want one", restarts.Load())
