@@ -12,7 +12,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/limpet-games/limpet/internal/node/supervisor"
 	"github.com/limpet-games/limpet/test/harness/cluster"
@@ -21,12 +24,25 @@ import (
 // developer takes a new user's steps with one checkout of Limpet, and an empty build cache.
 type developer struct {
 	checkout, dir string
+	dev           *cluster.Process // limpet dev, while it runs
+	edits         int
 	figures
+}
+
+// A step of a developer adds its figures. All developers take it at the same time, so that the machine's drift affects them alike.
+type step func(*developer, context.Context) error
+
+var buildParts = map[string][]step{
+	"demo": {(*developer).buildDemo},
+	"game": {
+		(*developer).create, (*developer).test, (*developer).play,
+		(*developer).edit, (*developer).edit, (*developer).edit, (*developer).edit, (*developer).edit,
+		(*developer).build,
+	},
 }
 
 func buildsCommand(r *runner, f *flags) action {
 	release := f.String("release", "", "version or commit to compare with (default: the last release)")
-	parts := map[string]func(*developer, context.Context) error{"game": (*developer).makeGame, "demo": (*developer).buildDemo}
 	only := f.only("parts", []string{"game", "demo"})
 	return func(ctx context.Context) error {
 		name, released, err := r.checkOutRelease(ctx, *release)
@@ -37,14 +53,8 @@ func buildsCommand(r *runner, f *flags) action {
 		return r.eachRound(func(int) error {
 			for _, part := range only() {
 				ours, theirs := &developer{checkout: here}, &developer{checkout: released}
-				for _, d := range []*developer{ours, theirs} {
-					r.progress.line("%s in %s", part, d.checkout)
-					if d.dir, err = os.MkdirTemp(r.dir, "developer-"); err != nil {
-						return err
-					}
-					if err := errors.Join(parts[part](d, ctx), os.RemoveAll(d.dir)); err != nil {
-						return err
-					}
+				if err := r.takeSteps(ctx, part, ours, theirs); err != nil {
+					return err
 				}
 				for _, f := range ours.figures {
 					r.add(f.Name, median(f.Limpet)).by(name, median(theirs.of(f.Name).Limpet))
@@ -55,104 +65,140 @@ func buildsCommand(r *runner, f *flags) action {
 	}
 }
 
+func (r *runner) takeSteps(ctx context.Context, part string, all ...*developer) (err error) {
+	for _, d := range all {
+		if d.dir, err = os.MkdirTemp(r.dir, "developer-"); err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, d.stop(), os.RemoveAll(d.dir)) }()
+	}
+	for i, take := range buildParts[part] {
+		r.progress.line("%s, step %d of %d", part, i+1, len(buildParts[part]))
+		var together errgroup.Group
+		for _, d := range all {
+			together.Go(func() error { return take(d, ctx) })
+		}
+		if err := together.Wait(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (d *developer) limpet() string { return filepath.Join(d.dir, "limpet") }
+func (d *developer) game() string   { return filepath.Join(d.dir, "mygame") }
+
 // command returns the words that run a program with Go's default settings, and the developer's own cache.
 func (d *developer) command(argv ...string) []string {
 	env := []string{"env", "-u", "CGO_ENABLED", "-u", "GOFLAGS", "-u", "GOGC", "-u", "GOMEMLIMIT", "GOCACHE=" + filepath.Join(d.dir, "cache")}
 	return append(env, argv...)
 }
 
-// run returns the CPU time of a command in seconds, with that of its children.
-func (d *developer) run(ctx context.Context, dir string, argv ...string) (float64, error) {
+const cpuSeconds = ", CPU s"
+
+// run adds the CPU time of a command as a figure, with that of its children.
+func (d *developer) run(ctx context.Context, name, dir string, argv ...string) error {
 	words := d.command(argv...)
 	cmd := exec.CommandContext(ctx, words[0], words[1:]...)
 	cmd.Dir = dir
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return 0, fmt.Errorf("%v: %w\n%s", argv, err, out)
+		return fmt.Errorf("%v: %w\n%s", argv, err, out)
 	}
-	return (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds(), nil
+	d.add(name+cpuSeconds, (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds())
+	return nil
 }
 
-// buildDemo compiles what the README's first command does.
+// buildDemo runs the README's first command, as far as its help.
 func (d *developer) buildDemo(ctx context.Context) error {
-	cpu, err := d.run(ctx, d.checkout, "go", "run", "./cmd/limpet", "version")
-	d.add("the README's first command, CPU s", cpu)
+	readme, err := os.ReadFile(filepath.Join(d.checkout, "README.md"))
+	if err != nil {
+		return err
+	}
+	_, commands, _ := bytes.Cut(readme, []byte("```sh\n"))
+	first, _, _ := bytes.Cut(commands, []byte("#"))
+	return d.run(ctx, "the README's first command", d.checkout, append(strings.Fields(string(first)), "-h")...)
+}
+
+// create installs the limpet command, which is not measured, and creates the default template.
+func (d *developer) create(ctx context.Context) error {
+	if _, err := cluster.Output(ctx, d.checkout, "go", "build", "-buildvcs=false", "-o", d.limpet(), "./cmd/limpet"); err != nil {
+		return err
+	}
+	return d.run(ctx, "limpet new", d.checkout, d.limpet(), "new", "--checkout", ".", d.game())
+}
+
+func (d *developer) test(ctx context.Context) error {
+	if _, err := cluster.Output(ctx, d.dir, d.limpet(), "test", "-h"); err != nil { // 0.14.0 has no such command
+		return d.run(ctx, "its tests", d.game(), "go", "test", "./...")
+	}
+	return d.run(ctx, "its tests", d.game(), d.limpet(), "test")
+}
+
+// play starts limpet dev, and waits until that serves the game.
+func (d *developer) play(ctx context.Context) error {
+	addr, err := new(supervisor.Ports).Free()
+	ops, errOps := new(supervisor.Ports).Free()
+	if err := cmp.Or(err, errOps); err != nil {
+		return err
+	}
+	_, port, _ := net.SplitHostPort(addr)
+	_, opsPort, _ := net.SplitHostPort(ops)
+	argv := d.command(d.limpet(), "dev", "--watch", "--port", port, "--ops-port", opsPort, "--data", filepath.Join(d.dir, "data"))
+	if d.dev, err = cluster.Launch(cluster.Command{Name: "dev", Dir: d.dir, WorkDir: d.game(), Argv: argv}); err != nil {
+		return err
+	}
+	cpu, err := d.usedAt(ctx, "http://"+addr, 1)
+	d.add("limpet dev"+cpuSeconds, cpu)
 	return err
 }
 
-// makeGame creates the default template, and then tests, plays, edits and builds it. The limpet command is installed already.
-func (d *developer) makeGame(ctx context.Context) error {
-	limpet, game := filepath.Join(d.dir, "limpet"), filepath.Join(d.dir, "mygame")
-	if _, err := cluster.Output(ctx, d.checkout, "go", "build", "-buildvcs=false", "-o", limpet, "./cmd/limpet"); err != nil {
+func (d *developer) edit(ctx context.Context) error {
+	d.edits++
+	errRest := cluster.Sleep(ctx, 5*time.Second) // for the checks that follow a build
+	before, errBefore := d.usedAt(ctx, "", 0)
+	source := fmt.Appendf(nil, "package game\n\nvar Edit int\n\nfunc init() { Edit += %d }\n", d.edits)
+	if err := cmp.Or(errRest, errBefore, os.WriteFile(filepath.Join(d.game(), "game", "edit.go"), source, 0o644)); err != nil {
 		return err
 	}
-	test := []string{limpet, "test"}
-	if _, err := cluster.Output(ctx, d.dir, limpet, "test", "-h"); err != nil { // 0.14.0 has no such command
-		test = []string{"go", "test", "./..."}
+	after, err := d.usedAt(ctx, "the new build plays", d.edits)
+	d.add("from an edit to playing"+cpuSeconds, after-before)
+	return err
+}
+
+// usedAt returns the CPU time of limpet dev in seconds, once its log has a text so many times.
+func (d *developer) usedAt(ctx context.Context, text string, times int) (float64, error) {
+	err := poll(ctx, 20*time.Millisecond, func() (bool, error) {
+		log, err := os.ReadFile(filepath.Join(d.dir, "dev.log"))
+		select {
+		case <-d.dev.Done():
+			return false, fmt.Errorf("limpet dev has ended:\n%s", log)
+		default:
+			return bytes.Count(log, []byte(text)) >= times, err
+		}
+	})
+	cpu, errCPU := (&gameServer{Server: &cluster.Server{Processes: []*cluster.Process{d.dev}}}).cpuSinceStart()
+	return cpu.Seconds(), cmp.Or(err, errCPU)
+}
+
+func (d *developer) stop() (err error) {
+	if d.dev != nil {
+		err, d.dev = d.dev.Stop(), nil
+	}
+	return err
+}
+
+func (d *developer) build(ctx context.Context) error {
+	if err := cmp.Or(d.stop(), d.run(ctx, "limpet build", d.game(), d.limpet(), "build")); err != nil {
+		return err
 	}
 	var total float64
-	for _, step := range []struct {
-		name string
-		run  func() (float64, error)
-	}{
-		{"limpet new", func() (float64, error) { return d.run(ctx, d.checkout, limpet, "new", "--checkout", ".", game) }},
-		{"its tests", func() (float64, error) { return d.run(ctx, game, test...) }},
-		{"limpet dev", func() (float64, error) { return d.play(ctx, limpet, game) }},
-		{"limpet build", func() (float64, error) { return d.run(ctx, game, limpet, "build") }},
-	} {
-		cpu, err := step.run()
-		if err != nil {
-			return fmt.Errorf("%s: %w", step.name, err)
-		}
-		d.add(step.name+", CPU s", cpu)
-		total += cpu
+	for _, name := range []string{"limpet new", "its tests", "limpet dev", "limpet build"} {
+		total += median(d.of(name + cpuSeconds).Limpet)
 	}
-	d.add("all four steps, CPU s", total)
-	built, err := os.Stat(filepath.Join(game, "mygame"))
+	d.add("all four steps"+cpuSeconds, total)
+	built, err := os.Stat(filepath.Join(d.game(), "mygame"))
 	if err == nil {
 		d.add("the executable, MB", float64(built.Size())/1e6)
 	}
 	return err
-}
-
-// play returns the CPU time in seconds until limpet dev serves the game. It then measures some edits.
-func (d *developer) play(ctx context.Context, limpet, game string) (_ float64, err error) {
-	addr, err := new(supervisor.Ports).Free()
-	if err != nil {
-		return 0, err
-	}
-	_, port, _ := net.SplitHostPort(addr)
-	dev, err := cluster.Launch(cluster.Command{
-		Name: "dev", Dir: d.dir, WorkDir: game, Argv: d.command(limpet, "dev", "--watch", "--port", port, "--data", filepath.Join(d.dir, "data")),
-	})
-	if err != nil {
-		return 0, err
-	}
-	defer func() { err = errors.Join(err, dev.Stop()) }()
-	// usedAt returns the CPU time so far, once the log has a text so many times.
-	usedAt := func(text string, times int) (float64, error) {
-		err := poll(ctx, 20*time.Millisecond, func() (bool, error) {
-			log, err := os.ReadFile(filepath.Join(d.dir, "dev.log"))
-			select {
-			case <-dev.Done():
-				return false, fmt.Errorf("it has ended:\n%s", log)
-			default:
-				return bytes.Count(log, []byte(text)) >= times, err
-			}
-		})
-		cpu, errCPU := (&gameServer{Server: &cluster.Server{Processes: []*cluster.Process{dev}}}).cpuSinceStart()
-		return cpu.Seconds(), cmp.Or(err, errCPU)
-	}
-	ready, err := usedAt("http://"+addr, 1)
-	for edit := 1; edit <= 5 && err == nil; edit++ {
-		errRest := cluster.Sleep(ctx, 5*time.Second) // for the checks that follow a build
-		before, errBefore := usedAt("", 0)
-		source := fmt.Appendf(nil, "package game\n\nvar Edit int\n\nfunc init() { Edit += %d }\n", edit)
-		if err := cmp.Or(errRest, errBefore, os.WriteFile(filepath.Join(game, "game", "edit.go"), source, 0o644)); err != nil {
-			return 0, err
-		}
-		var after float64
-		after, err = usedAt("the new build plays", edit)
-		d.add("from an edit to playing, CPU s", after-before)
-	}
-	return ready, err
 }
