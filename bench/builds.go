@@ -81,6 +81,10 @@ func (r *runner) takeSteps(ctx context.Context, part string, all ...*developer) 
 		if err := together.Wait(); err != nil {
 			return err
 		}
+		for _, d := range all {
+			last := d.figures[len(d.figures)-1]
+			r.progress.line("%s: %s: %s", d.checkout, last.Name, withRange(last.Limpet))
+		}
 	}
 	return nil
 }
@@ -176,7 +180,11 @@ func (d *developer) usedAt(ctx context.Context, text string, times int) (float64
 			return bytes.Count(log, []byte(text)) >= times, err
 		}
 	})
-	cpu, errCPU := (&gameServer{Server: &cluster.Server{Processes: []*cluster.Process{d.dev}}}).cpuSinceStart()
+	all := &gameServer{Server: &cluster.Server{Processes: []*cluster.Process{d.dev}}}
+	cpu, errCPU := all.cpuSinceStart()
+	for try := 0; errCPU != nil && try < 100; try++ { // a child has ended meanwhile
+		cpu, errCPU = all.cpuSinceStart()
+	}
 	return cpu.Seconds(), cmp.Or(err, errCPU)
 }
 

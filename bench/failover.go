@@ -85,11 +85,10 @@ func failoverCommand(r *runner, f *flags) action {
 
 // compare fails a host of the working tree and one of a release in each round. They take turns to be first.
 func (m *failoverRun) compare(ctx context.Context, release string) error {
-	list, err := os.ReadFile("test/releases.txt")
+	name, commit, err := lookUpRelease(release)
 	if err != nil {
-		return fmt.Errorf("run this in the repository's root: %w", err)
+		return err
 	}
-	name, commit := findRelease(string(list), release)
 	systems := [2]string{"limpet", "limpet@" + commit}
 	return m.eachRound(func(round int) error {
 		var waits [2][]time.Duration

@@ -85,14 +85,23 @@ func (g *gameRun) buildBaseline(ctx context.Context) (name string, err error) {
 
 // checkOutRelease returns the name of a release, as for findRelease, and a directory with its sources.
 func (r *runner) checkOutRelease(ctx context.Context, version string) (name, checkout string, err error) {
+	name, commit, err := lookUpRelease(version)
+	if err != nil {
+		return "", "", err
+	}
+	r.progress.line("checking out %s", name)
+	checkout, err = system.Checkout(ctx, r.programs, commit)
+	return name, checkout, err
+}
+
+// lookUpRelease calls findRelease with the repository's list.
+func lookUpRelease(version string) (name, commit string, err error) {
 	list, err := os.ReadFile("test/releases.txt")
 	if err != nil {
 		return "", "", fmt.Errorf("run this in the repository's root: %w", err)
 	}
-	name, commit := findRelease(string(list), version)
-	r.progress.line("checking out %s", name)
-	checkout, err = system.Checkout(ctx, r.programs, commit)
-	return name, checkout, err
+	name, commit = findRelease(string(list), version)
+	return name, commit, nil
 }
 
 // findRelease looks a version up in the list of releases. The empty one and lastRelease are the last, and any other is taken as a commit.

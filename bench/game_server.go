@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -23,6 +24,7 @@ type playSettings struct {
 	redis bool
 	sheds bool     // the server keeps its default of --max-cpu
 	args  []string // further flags of serve
+	cpus  string   // as taskset takes them; default 0
 }
 
 // gameServer is a game's serve command on CPU 0, and its Redis if it has one.
@@ -37,7 +39,7 @@ func serveGame(ctx context.Context, dir, game string, set playSettings) (s *game
 	s = &gameServer{dir: dir}
 	cfg := cluster.ServeConfig{
 		Game: game, Dir: dir, Redis: set.redis, Flags: append([]string{"--log-level", "error"}, set.args...),
-		Prefix: []string{"taskset", "-c", "0"}, Output: os.Stderr,
+		Prefix: []string{"taskset", "-c", cmp.Or(set.cpus, "0")}, Output: os.Stderr,
 	}
 	if !set.sheds {
 		cfg.Env = []string{"LIMPET_MAX_CPU=0"}

@@ -36,7 +36,7 @@ type moveSetup struct {
 const maxGeneratorShare = 0.9
 
 func movesCommand(r *runner, f *flags) action {
-	m := &movesRun{savingRun: &savingRun{gameRun: &gameRun{runner: r}, hosts: 1}}
+	m := &movesRun{savingRun: &savingRun{gameRun: &gameRun{runner: r}, hosts: 1, cpus: "0"}}
 	r.pin = true
 	ours, onRedis := moveSetup{"Limpet", &m.ours, ""}, moveSetup{"Limpet on Redis", &m.ours, "always"}
 	always := moveSetup{"Colyseus with appendfsync always", &m.colyseus, "always"}

@@ -21,7 +21,8 @@ import (
 type ordinaryRun struct {
 	*runner
 	params           system.Params
-	systems          string
+	systems          []string // Limpet, and perhaps a baseline
+	baseline         string   // its name in the table
 	rooms, perRoom   int
 	warmUp, duration time.Duration
 }
@@ -44,11 +45,20 @@ func ordinaryCommand(runner *runner, f *flags) action {
 	f.require("duration", "at least 1s", func() bool { return r.duration >= time.Second })
 	f.BoolVar(&r.params.Pin, "pin", false, pinUsage)
 	f.storeVar(&r.params.Store)
-	f.choiceVar(&r.systems, "systems", "limpet,colyseus", "systems to run", "limpet", "limpet,colyseus")
+	var systems string
+	f.choiceVar(&systems, "systems", "limpet,colyseus", "systems to run", "limpet", "limpet,colyseus", "limpet,"+lastRelease)
 	f.StringVar(&r.profiles, "profiles", "", "write Limpet's CPU profiles to this directory; profiling costs some CPU itself")
 	return func(ctx context.Context) error {
 		r.params.Dir, r.params.Binaries = r.dir, r.programs
-		if err := system.Build(ctx, r.programs, "limpet", "colyseus"); err != nil {
+		r.systems, r.baseline = strings.Split(systems, ","), "Colyseus"
+		if strings.HasSuffix(systems, lastRelease) {
+			name, commit, err := lookUpRelease(lastRelease)
+			if err != nil {
+				return err
+			}
+			r.systems[1], r.baseline = "limpet@"+commit, name
+		}
+		if err := system.Build(ctx, r.programs, append(r.systems, "colyseus")...); err != nil { // the players need its packages
 			return err
 		}
 		return r.eachRound(func(round int) error { return r.round(ctx, round) })
@@ -57,7 +67,7 @@ func ordinaryCommand(runner *runner, f *flags) action {
 
 // round plays each system once, in alternating order, and adds the figures.
 func (r *ordinaryRun) round(ctx context.Context, round int) (err error) {
-	systems := strings.Split(r.systems, ",")
+	systems := r.systems
 	costs := make([]ordinaryCost, len(systems))
 	for i := range systems {
 		k := (i + round) % len(systems)
@@ -68,7 +78,7 @@ func (r *ordinaryRun) round(ctx context.Context, round int) (err error) {
 	add := func(name string, of func(ordinaryCost) float64) {
 		f := r.add(fmt.Sprintf("ordinary game, %d rooms of %d: %s", r.rooms, r.perRoom, name), of(costs[0]))
 		if len(costs) > 1 {
-			f.by("Colyseus", of(costs[1]))
+			f.by(r.baseline, of(costs[1]))
 		}
 	}
 	add("% of one CPU", func(c ordinaryCost) float64 { return c.cpu })

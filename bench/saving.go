@@ -23,6 +23,7 @@ type savingRun struct {
 	rows, changed, hosts     int
 	durability               string // empty for each game's own
 	defaultPatches           bool   // of Colyseus
+	cpus                     string // of the servers of bench/turns
 }
 
 // savingPart is a few lines of the table.
@@ -57,6 +58,7 @@ func savingCommand(r *runner, f *flags) action {
 		return slices.Contains([]string{"", "none", "checkpoint", "journal"}, s.durability)
 	})
 	f.BoolVar(&s.defaultPatches, "default-patches", false, "Colyseus sends a table's changes every 50 ms, and not by hand after each write")
+	f.choiceVar(&s.cpus, "cpus", "0", "CPUs of the servers, except the world's; the players have CPU 1", "0", "0,1")
 	f.BoolVar(&s.admitsAll, "admit-all", false, "turn load shedding off, for a machine on which other programs run")
 	return func(ctx context.Context) error {
 		parts = slices.DeleteFunc(parts, func(p savingPart) bool { return !slices.Contains(only(), p.name) })

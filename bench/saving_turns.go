@@ -138,6 +138,7 @@ type turnsServer struct {
 func (s *savingRun) startTurns(ctx context.Context, t *turnsServer, onRedis bool) (err error) {
 	if t.system.Client != network.Colyseus {
 		settings := s.sideBySide()
+		settings.cpus = s.cpus
 		settings.redis, settings.args = onRedis, append(settings.args, "--hosts", strconv.Itoa(s.hosts))
 		if !onRedis && syncsOnRequest(ctx, t.system.Game) {
 			settings.args = append(settings.args, "--sync", "always")
@@ -153,10 +154,10 @@ func (s *savingRun) startTurns(ctx context.Context, t *turnsServer, onRedis bool
 		return err
 	}
 	t.server = &gameServer{Server: &cluster.Server{URL: "ws://" + addr}, dir: dir}
-	if err := t.server.StartRedis(ctx, dir, "taskset", "-c", "0"); err != nil {
+	if err := t.server.StartRedis(ctx, dir, "taskset", "-c", s.cpus); err != nil {
 		return err
 	}
-	argv := []string{"taskset", "-c", "0", "node", filepath.Join(t.system.Packages, "turns.mjs"), addr, t.server.RedisURL}
+	argv := []string{"taskset", "-c", s.cpus, "node", filepath.Join(t.system.Packages, "turns.mjs"), addr, t.server.RedisURL}
 	if s.defaultPatches {
 		argv = append(argv, "default-patches")
 	}
