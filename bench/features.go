@@ -37,7 +37,7 @@ type featureRun struct {
 	boardRun
 	cli          string
 	rooms        int
-	watched      int // spectators so far
+	entered      int // tables, so far
 	table, board *client.Room
 }
 
@@ -73,7 +73,7 @@ func featuresCommand(r *runner, f *flags) action {
 func (f *featureRun) start(ctx context.Context) (err error) {
 	f.progress.line("creating %d rooms, and a board with %d players", f.rooms, f.players)
 	cfg := cluster.Config{Hosts: 1, Gateways: 1, Data: filepath.Join(f.dir, fmt.Sprint("features-", f.rooms)), NoRedis: true,
-		Host: []string{"--log-level", "warn"}, Edge: []string{"--log-level", "warn"}}
+		Host: []string{"--log-level", "warn"}, Edge: []string{"--log-level", "warn"}, Env: []string{fmt.Sprint(rooms.ItemsVariable, "=", f.rooms)}}
 	if f.cluster, err = f.startCluster(ctx, "features", cfg); err != nil {
 		return err
 	}
@@ -156,6 +156,8 @@ func (f *featureRun) compareWithRequest(ctx context.Context) error {
 	}{
 		{"a rank", (*featureRun).rank}, {"a score", (*featureRun).score}, {"a task", (*featureRun).work},
 		{"a backend's command", (*featureRun).moveByCommand}, {"a ban of an unknown user", (*featureRun).banStranger},
+		{"a request that reads a table", (*featureRun).buy}, {"a forwarded request", (*featureRun).pass},
+		{"a join and a leave", (*featureRun).visit}, {"a new room with a code, a join and a leave", (*featureRun).create},
 	} {
 		base, errBase := f.measure(ctx, (*featureRun).move)
 		c, err := f.measure(ctx, row.call)
@@ -184,6 +186,8 @@ func (f *featureRun) compareSizes(ctx context.Context, small *featureRun) error 
 		{"limpet ps", limpet("ps")}, {"limpet room", limpet("room", "table/own")}, {"limpet query", limpet("query", "count by kind")},
 		{"limpet saved, of one room", limpet("saved", "table/own")}, {"limpet data export, of one room", limpet("data", "export", "table/own")},
 		{"limpet data changes", limpet("data", "changes")}, {"limpet data set and undo", (*featureRun).editAndUndo},
+		{"limpet data set of a table, with a row per room", (*featureRun).editTable},
+		{"limpet data export-user", limpet("data", "export-user", rooms.BoardUser(1))},
 	} {
 		base, errBase := small.measure(ctx, row.call)
 		c, err := f.measure(ctx, row.call)
@@ -231,6 +235,30 @@ func ask(ctx context.Context, room *client.Room, request any) error {
 
 func (f *featureRun) move(ctx context.Context) error { return ask(ctx, f.table, rooms.Move{}) }
 func (f *featureRun) work(ctx context.Context) error { return ask(ctx, f.table, rooms.Work{}) }
+func (f *featureRun) buy(ctx context.Context) error  { return ask(ctx, f.table, rooms.Buy{}) }
+func (f *featureRun) pass(ctx context.Context) error { return ask(ctx, f.table, rooms.Pass{}) }
+
+// visit and create take a new connection, because one may join only a few times per second.
+func (f *featureRun) visit(ctx context.Context) error {
+	return f.enter(ctx, func(c *client.Client) (*client.Room, error) { return c.Join(ctx, wire.ModeJoin, "table", f.nextTable(), nil) })
+}
+
+func (f *featureRun) create(ctx context.Context) error {
+	return f.enter(ctx, func(c *client.Client) (*client.Room, error) { return c.Create(ctx, "party", "", nil, nil) })
+}
+
+func (f *featureRun) enter(ctx context.Context, join func(*client.Client) (*client.Room, error)) error {
+	c, err := f.dial(ctx)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	room, err := join(c)
+	if err != nil {
+		return err
+	}
+	return room.Leave(ctx)
+}
 
 func (f *featureRun) score(ctx context.Context) error {
 	return ask(ctx, f.table, rooms.Submit{Players: f.players})
@@ -267,9 +295,14 @@ func (f *featureRun) spectate(ctx context.Context) error {
 		return err
 	}
 	defer c.Close()
-	f.watched++ // a room sends its new spectators a full state only ShareRate times per second
-	_, err = c.Join(ctx, wire.ModeSpectate, "table", fmt.Sprint(f.watched%fewRooms), nil)
+	_, err = c.Join(ctx, wire.ModeSpectate, "table", f.nextTable(), nil)
 	return err
+}
+
+// nextTable takes turns, because a room sends newcomers a full state only ShareRate times per second.
+func (f *featureRun) nextTable() string {
+	f.entered++
+	return fmt.Sprint(f.entered % fewRooms)
 }
 
 func (f *featureRun) scrape(ctx context.Context) error {
@@ -296,4 +329,8 @@ func (f *featureRun) editAndUndo(ctx context.Context) error {
 		return err
 	}
 	return limpet("data", "undo", "table/1", "--yes")(f, ctx)
+}
+
+func (f *featureRun) editTable(ctx context.Context) error {
+	return limpet("data", "set", "economy/live", "Prices.item1", fmt.Sprint(2+rand.IntN(1e9)), "--yes")(f, ctx)
 }

@@ -9,14 +9,18 @@ import (
 	"github.com/limpet-games/limpet/rooms/leaderboard"
 )
 
-// Features returns the kinds of the benchmark of features: those of Leaderboard, and tables with default settings.
+// Features returns the kinds of the benchmark of features: those of Leaderboard, tables with default settings, an Economy,
+// and parties, which have codes.
 func Features() []api.Kind {
-	return append(Leaderboard(), api.Kind{
+	return append(Leaderboard(), economy.Kind(), api.Kind{
+		Name: "party", New: func() api.Handler { return new(table) }, Codes: true,
+	}, api.Kind{
 		Name: "table", New: func() api.Handler { return new(table) }, EmptyAfter: time.Hour, MaxSpectators: 100,
 		Tasks: map[string]api.TaskFunc{"nothing": func(context.Context, api.Task) ([]byte, error) { return nil, nil }},
 		Routes: []api.Route{
 			api.OnRequest((*table).move), api.OnCommand((*table).command), api.OnRequest((*table).work),
 			api.OnRequest((*table).submit), api.OnReply((*table).submitted),
+			api.OnRequest((*table).buy), api.OnRequest((*table).pass), api.OnMessage((*table).passed),
 		},
 	})
 }
@@ -43,7 +47,7 @@ type table struct {
 func (t *table) State() any       { return &t.state }
 func (t *table) Shared() api.View { return &t.state }
 
-func (t *table) Start(r api.Room, _ api.Start) { r.SetPrivate(false) } // for the lobby's page
+func (t *table) Start(r api.Room, _ api.Start) { r.SetPrivate(r.Kind() != "table") } // for the lobby's page
 
 func (t *table) move(r api.Room, _ api.Member, m Move) (int, error) { return t.command(r, m) }
 
