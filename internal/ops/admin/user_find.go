@@ -20,7 +20,7 @@ var (
 		if err := checkUser(o.User); err != nil {
 			return api.UserStatus{}, err
 		}
-		return api.UserStatus{Unknown: s.isUnknown(ctx, o.User)}, nil
+		return api.UserStatus{Unknown: s.hasNoData(ctx, o.User) && s.isAbsent(ctx, o.User)}, nil
 	})
 )
 
@@ -31,18 +31,15 @@ func (s *server) findProfiles(ctx context.Context, o api.ProfilesOrder) (api.Pro
 	return unwrap(hostProfiles.atAny(ctx, s, o))
 }
 
-// unknownTimeout leaves most of a request's time to the command that asks isUnknown.
+// unknownTimeout leaves most of a request's time to the command that asks hasNoData.
 const unknownTimeout = 4 * time.Second
 
-// isUnknown returns api.UserStatus.Unknown. After a failure it is not certain, and so returns false.
-func (s *server) isUnknown(ctx context.Context, user string) bool {
+// hasNoData reports whether nothing is stored of a user. After a failure it is not certain, and so returns false.
+func (s *server) hasNoData(ctx context.Context, user string) bool {
 	ctx, cancel := context.WithTimeout(ctx, unknownTimeout)
 	defer cancel()
 	stored, err := unwrap(hostProfiles.atAny(ctx, s, api.ProfilesOrder{User: user}))
 	if err == nil && len(stored.Profiles) > 0 { // the usual case, for which no room has to start
-		return false
-	}
-	if !s.isAbsent(ctx, user) {
 		return false
 	}
 	data, err := s.collectUser(ctx, user)
@@ -60,7 +57,7 @@ func (s *server) banAndCheck(ctx context.Context, o api.BanOrder) (BanAnswer, er
 	a, err := s.ban(ctx, o)
 	wasAbsent := len(a.Rooms)+a.Connections+len(a.Missing) == 0
 	if err == nil && wasAbsent && !guest.IsAddress(o.User) {
-		a.Unknown = s.isUnknown(ctx, o.User)
+		a.Unknown = s.hasNoData(ctx, o.User)
 	}
 	return a, err
 }
