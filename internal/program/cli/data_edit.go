@@ -25,22 +25,26 @@ func (d *dataCommand) set(ctx context.Context, operands []string) error {
 	o := api.ImportOrder{Room: restore.UserRoom(operands[0]), Field: operands[1], State: []byte(value)}
 	asText := o
 	asText.State = document.Encode(value)
-	fits := func(o api.ImportOrder) bool {
-		_, err := d.try(ctx, o)
-		return err == nil
+	planOf := func(o api.ImportOrder) *restore.Plan {
+		p := restore.EmptyPlan(d.reader(), d.request(""))
+		p.Check(ctx, o)
+		return p
 	}
-	switch doc, err := document.Parse(o.State); {
-	case err == nil:
-		if _, quoted := doc.(string); !quoted && !fits(o) && fits(asText) {
-			o = asText
+	fails := func(p *restore.Plan) bool { return len(p.Report().Failed) > 0 }
+	doc, notJSON := document.Parse(o.State)
+	if notJSON != nil {
+		p := planOf(asText)
+		if strings.ContainsAny(value, `{["`) && fails(p) {
+			return fmt.Errorf("VALUE: %w", notJSON)
 		}
-	case strings.ContainsAny(value, `{["`) && !fits(asText):
-		return fmt.Errorf("VALUE: %w", err)
-	default:
-		o = asText
+		return d.apply(ctx, p)
 	}
-	p := restore.EmptyPlan(d.reader(), d.request(""))
-	p.Check(ctx, o)
+	p := planOf(o)
+	if _, quoted := doc.(string); !quoted && fails(p) {
+		if other := planOf(asText); !fails(other) {
+			p = other
+		}
+	}
 	return d.apply(ctx, p)
 }
 

@@ -166,7 +166,7 @@ func (s editSource) DecodeInto(any) (unread []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	var applied []document.Override
+	var zeros []document.Override // a zero is no loss in a state, but here it has replaced a default
 	for _, e := range s.edits {
 		switch err := e.Apply(doc); {
 		case errors.Is(err, document.ErrMissing):
@@ -174,7 +174,9 @@ func (s editSource) DecodeInto(any) (unread []string, err error) {
 		case err != nil:
 			return nil, err
 		default:
-			applied = append(applied, e)
+			if v, _ := document.Parse([]byte(e.Value)); !codec.DocumentHasData(v) { // Apply has parsed it too
+				zeros = append(zeros, e)
+			}
 		}
 	}
 	more, err := g.readValue(doc)
@@ -182,18 +184,15 @@ func (s editSource) DecodeInto(any) (unread []string, err error) {
 		unread = append(unread, g.dropMisfits(doc)...)
 		more, err = g.readValue(doc)
 	}
-	if err == nil {
+	if err == nil && len(zeros) > 0 {
 		doc, err = g.Document(codec.ExportOptions{})
 	}
 	if err != nil {
 		return nil, err
 	}
 	unread = append(unread, more...)
-	for _, e := range applied { // a zero is no loss in a state, but here it has replaced a default
-		if e.HasPlaceIn(doc) {
-			continue
-		}
-		if v, _ := document.Parse([]byte(e.Value)); !codec.DocumentHasData(v) { // Apply has parsed it too
+	for _, e := range zeros {
+		if !e.HasPlaceIn(doc) {
 			unread = append(unread, "."+e.Path.String())
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/limpet-games/limpet/internal/base/reason"
+	"github.com/limpet-games/limpet/internal/base/state/mirror"
 	"github.com/limpet-games/limpet/internal/ops/api"
 	"github.com/limpet-games/limpet/rooms/internal/engine"
 	"github.com/limpet-games/limpet/rooms/internal/manage/copies"
@@ -19,10 +20,11 @@ import (
 // stateImport is one import into a live room. It implements engine.Edit. The room's loop owns it until it sends to done.
 type stateImport struct {
 	*stored.Import
-	cfg   *Config
-	next  *engine.Instance // that has the new state; nil if nothing has changed
-	taken atomic.Bool      // by the loop to apply it, or by the caller to withdraw it
-	done  chan error       // capacity 1
+	cfg    *Config
+	next   *engine.Instance // that has the new state; nil if nothing has changed
+	moment mirror.Moment    // of the state that was compared last; 0 before
+	taken  atomic.Bool      // by the loop to apply it, or by the caller to withdraw it
+	done   chan error       // capacity 1
 }
 
 // Import implements api.Data.
@@ -113,16 +115,20 @@ func (c *stateImport) begin(now time.Time, l engine.Loop) (engine.Await, error) 
 	return engine.Await{}, l.Restart(now, c)
 }
 
-// compare makes the draft from the room's current state, and lists the changes.
+// compare makes the draft from the room's current state, and lists the changes. It keeps both if the handler has not run since.
 func (c *stateImport) compare(l engine.Loop) error {
 	a := l.Actor()
 	if _, _, ended := a.Ended(); ended {
 		return reason.Refuse(reason.RoomClosed)
 	}
+	if c.moment != 0 && c.moment == a.Game().Moment && a.Failure() == nil {
+		return nil
+	}
 	old, err := a.Calls().Document(c.Form)
 	if err = cmp.Or(err, a.Failure()); err != nil {
 		return badRequest("%s", copies.Brief(err))
 	}
+	c.moment = a.Game().Moment
 	return c.CompareWith(l.Kind(), old)
 }
 
@@ -130,7 +136,7 @@ func (c *stateImport) NoClaim() {
 	c.done <- &wire.Error{Code: wire.CodeBusy, RetryMS: 500, Text: "room cannot restart now: retry"}
 }
 
-// Confirm repeats the check, because the room has run since.
+// Confirm repeats the check, because the room may have run since.
 func (c *stateImport) Confirm(l engine.Loop) bool {
 	if err := c.compare(l); err != nil || c.taken.Swap(true) {
 		c.done <- cmp.Or[error](err, stored.ErrImportUnknown)
