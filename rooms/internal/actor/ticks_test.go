@@ -163,6 +163,24 @@ func TestTimersOutliveTheRoom(t *testing.T) {
 	}
 }
 
+func TestReplayKeepsTheSeatsThatACrowdHasKept(t *testing.T) {
+	s := &script{}
+	s.timer = func(rooms.Room, string) {}
+	j := openJournaled(t, s, func(c *Config) { c.Kind.Grace = 10 * time.Second })
+	j.joins(j.a, 1, 2)
+	s.input = func(r rooms.Room, _ rooms.Member, _ []byte) { r.SetTimer("round", 11*time.Second) }
+	j.input(j.a, 2, 1, 1, "")
+	j.Detach(j.now, j.a, peer.Who{Member: 1, Generation: 1})
+	j.now = j.now.Add(11 * time.Second)
+	j.Crowded(j.now)
+	j.sleep(time.Second)
+	j.attach(j.b, 1, 1, peer.WhyResume, wire.Position{})
+	j.keep()
+	if next, _ := j.replayed(true); j.Roster().Len() != 2 || next.Roster().Len() != 2 {
+		t.Errorf("%d members, and %d after a replay: want 2", j.Roster().Len(), next.Roster().Len())
+	}
+}
+
 func TestGrace(t *testing.T) {
 	s := &script{}
 	st := open(t, s, func(c *Config) { c.Kind.Grace = 10 * time.Second })

@@ -71,6 +71,7 @@ const (
 	Resume  Kind = 58 // u64 age: Start was called in a new instance; the flag is set after a migration
 	Sent    Kind = 60 // u64 member | u64 n | u64 time: when the input that follows was sent
 	Release Kind = 61 // u64 member: a seat that belongs to a user has lost its holder
+	Crowd   Kind = 62 // u64 time: grace periods were prolonged then, because clients were waiting for a gateway
 
 	// Tick is never stored. A trace receives it for each tick.
 	Tick Kind = 0
@@ -91,6 +92,7 @@ var entryNames = [...]string{
 	Resume:   "resume",
 	Sent:     "time of an input",
 	Release:  "release of a seat",
+	Crowd:    "wait for a crowd",
 }
 
 // String returns the kind's name.
@@ -403,6 +405,17 @@ func ReleaseOf(id wire.MemberID) Entry {
 func (e *Entry) Released() wire.MemberID {
 	r := wire.NewReader(e.Data)
 	return wire.MemberID(r.U64("member"))
+}
+
+// CrowdAt returns the Crowd of a room time.
+func CrowdAt(t time.Time) Entry {
+	return Entry{Kind: Crowd, Data: binary.BigEndian.AppendUint64(nil, uint64(t.UnixNano()))}
+}
+
+// Crowded returns the time of a Crowd.
+func (e *Entry) Crowded() time.Time {
+	r := wire.NewReader(e.Data)
+	return time.Unix(0, int64(r.U64("time")))
 }
 
 // Optional reports whether builds that do not know an entry of this kind ignore it.

@@ -126,14 +126,15 @@ func (r *Roster) ExtendGrace(m *Member) {
 // maxProlongation is the longest time for which ProlongGraces keeps a seat.
 const maxProlongation = 5 * time.Second
 
-// ProlongGraces lets the grace periods last a little longer, if one of them is over by now.
-func (r *Roster) ProlongGraces(now time.Time) {
+// ProlongGraces lets the grace periods last a little longer, if one of them is over by now. It reports whether one was.
+func (r *Roster) ProlongGraces(now time.Time) bool {
 	if !r.away.expires() || r.GraceEnds().After(now) {
-		return
+		return false
 	}
 	grace := r.env.Kind.Grace
 	earliest := now.Add(min(max(grace, minGraceExtension), maxProlongation) - grace)
 	r.MoveGraces(func(since time.Time) time.Time { return deadline.NotBefore(since, earliest) })
+	return true
 }
 
 func (r *Roster) setAwaySince(m *Member, since time.Time) {
