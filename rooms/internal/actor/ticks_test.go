@@ -8,6 +8,7 @@ import (
 
 	"github.com/limpet-games/limpet/internal/base/peer"
 	"github.com/limpet-games/limpet/rooms"
+	"github.com/limpet-games/limpet/rooms/internal/actor/journal"
 	"github.com/limpet-games/limpet/wire"
 )
 
@@ -176,8 +177,12 @@ func TestReplayKeepsTheSeatsThatACrowdHasKept(t *testing.T) {
 	j.sleep(time.Second)
 	j.attach(j.b, 1, 1, peer.WhyResume, wire.Position{})
 	j.keep()
-	if next, _ := j.replayed(true); j.Roster().Len() != 2 || next.Roster().Len() != 2 {
-		t.Errorf("%d members, and %d after a replay: want 2", j.Roster().Len(), next.Roster().Len())
+	next := j.again(j.body, s, func(c *Config) {
+		c.Kind, c.Time, c.Journal, c.JournalBase = j.cfg.Kind, j.now, j.entries, j.base
+		c.Offline, c.Trace = true, func(journal.Entry, *Room) {}
+	})
+	if why := next.Recovery().Diverged(); why != "" || next.Roster().Len() != 2 {
+		t.Errorf("the replay has %d of 2 members, and has diverged %q", next.Roster().Len(), why)
 	}
 }
 
