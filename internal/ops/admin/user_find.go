@@ -20,7 +20,7 @@ var (
 		if err := checkUser(o.User); err != nil {
 			return api.UserStatus{}, err
 		}
-		return api.UserStatus{Unknown: s.hasNoData(ctx, o.User) && s.isAbsent(ctx, o.User)}, nil
+		return api.UserStatus{Unknown: s.isUnknown(ctx, o.User)}, nil
 	})
 )
 
@@ -33,6 +33,11 @@ func (s *server) findProfiles(ctx context.Context, o api.ProfilesOrder) (api.Pro
 
 // unknownTimeout leaves most of a request's time to the command that asks hasNoData.
 const unknownTimeout = 4 * time.Second
+
+// isUnknown returns api.UserStatus.Unknown.
+func (s *server) isUnknown(ctx context.Context, user string) bool {
+	return s.hasNoData(ctx, user) && s.isAbsent(ctx, user)
+}
 
 // hasNoData reports whether nothing is stored of a user. After a failure it is not certain, and so returns false.
 func (s *server) hasNoData(ctx context.Context, user string) bool {
