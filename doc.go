@@ -19,7 +19,7 @@
 //
 // To create a game and run it:
 //
-//	go install github.com/limpet-games/limpet/cmd/limpet@latest
+//	go run github.com/limpet-games/limpet/cmd/install@latest
 //	limpet new mygame
 //	cd mygame
 //	limpet dev --watch

@@ -24,33 +24,20 @@ func main() {
 		stop()
 	}()
 	limpet := filepath.Join("bin", process.Exe("limpet"))
-	err := build(ctx, limpet)
-	if err == nil {
-		err = run(ctx, limpet)
+	if err := gobuild.Compile(ctx, os.Stdout, "build", "-o", limpet, gobuild.Limpet); err != nil {
+		fail(err)
 	}
+	err := run(ctx, limpet)
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok { // it has said why
 		os.Exit(exit.ExitCode())
 	} else if err != nil {
-		fmt.Fprintln(os.Stderr, "demo:", err)
-		os.Exit(1)
+		fail(err)
 	}
 }
 
-func build(ctx context.Context, limpet string) error {
-	if _, err := os.Stat("cmd/limpet"); err != nil {
-		return errors.New("run this in the root of Limpet's checkout")
-	}
-	fmt.Println("building", limpet)
-	progress := gobuild.NewProgress(func(count int, pkg string) {
-		fmt.Printf("compiling package %d, %s; only the first build takes minutes\n", count, pkg)
-	})
-	cmd := exec.CommandContext(ctx, "go", "build", "-v", "-o", limpet)
-	cmd.Args = append(append(cmd.Args, gobuild.Flags(gobuild.UserFlags(ctx))...), "./cmd/limpet")
-	cmd.Env, cmd.Stdout, cmd.Stderr = append(cmd.Environ(), gobuild.Env()...), progress, progress
-	if err := cmd.Run(); err != nil {
-		return fmt.Errorf("go build: %s\n%s", err.Error(), progress)
-	}
-	return nil
+func fail(err error) {
+	fmt.Fprintln(os.Stderr, "demo:", err)
+	os.Exit(1)
 }
 
 // run returns when limpet dev has ended. That gets the terminal's interrupts itself.

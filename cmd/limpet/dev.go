@@ -178,7 +178,7 @@ func typed(executable string) string {
 		return "limpet"
 	case err == nil:
 		return "go run ./cmd/limpet"
-	case strings.Contains(string(module), tool): // as docs/tutorial/first-game.md begins
+	case strings.Contains(string(module), tool): // go.mod lists it as a tool
 		return "go tool limpet"
 	default:
 		return "go run " + tool

@@ -45,8 +45,7 @@ func TestTutorial(t *testing.T) {
 	// The page gets the published module; the test the one it stands in.
 	for _, args := range [][]string{
 		{"mod", "init", "example.com/tug"},
-		{"mod", "edit", "-require", "github.com/limpet-games/limpet@v0.0.0", "-replace", "github.com/limpet-games/limpet=" + root,
-			"-tool", "github.com/limpet-games/limpet/cmd/limpet"},
+		{"mod", "edit", "-require", "github.com/limpet-games/limpet@v0.0.0", "-replace", "github.com/limpet-games/limpet=" + root},
 		{"mod", "tidy"},
 		{"work", "init", ".", root},   // so that the compiler's cache knows Limpet's packages
 		{"test", "-vet=off", "./..."}, // vet would go through all of Limpet first

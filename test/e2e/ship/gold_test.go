@@ -35,7 +35,7 @@ func TestTutorialToItsEnd(t *testing.T) {
 	// follow runs a drill, after filling in the reader's own values.
 	follow := func(dir, name string, values ...string) string {
 		t.Helper()
-		return r.sh(dir, strings.NewReplacer(append(values, "go tool limpet", "limpet", "https://ntfy.sh", webhook.URL,
+		return r.sh(dir, strings.NewReplacer(append(values, "https://ntfy.sh", webhook.URL,
 			"my-bucket", "games", "https://s3.example", "http://"+storage.Addr, "ID=...", "ID="+cluster.S3KeyID, "KEY=...", "KEY="+cluster.S3Secret,
 			"rollout\n", "rollout --canary 0 --watch-for 100ms\n")...).Replace(r.drill(name)))
 	}

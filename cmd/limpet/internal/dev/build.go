@@ -40,9 +40,7 @@ func compile(ctx context.Context, roomd, dir string, out *Terminal, env, flags [
 	}
 	binary := filepath.Join(dir, process.Exe("roomd"))
 	out.Event("dev", "building %s", roomd)
-	progress := gobuild.NewProgress(func(count int, pkg string) {
-		out.Event("dev", "compiling package %d, %s; only the first build takes minutes", count, pkg)
-	})
+	progress := gobuild.NewProgress(func(count int, pkg string) { out.Event("dev", gobuild.ProgressFormat, count, pkg) })
 	cmd := goCommand(ctx, roomd, append([]string{"build", "-v", "-o", binary}, flags...)...)
 	cmd.Env, cmd.Stdout, cmd.Stderr = append(cmd.Environ(), env...), progress, progress
 	switch err := cmd.Run(); {
