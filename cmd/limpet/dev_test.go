@@ -1,8 +1,12 @@
 package main
 
 import (
+	"errors"
 	"os"
+	"path/filepath"
 	"testing"
+
+	"github.com/limpet-games/limpet/internal/base/sys/process"
 )
 
 func TestCommandAsPeopleTypeIt(t *testing.T) {
@@ -19,6 +23,17 @@ func TestCommandAsPeopleTypeIt(t *testing.T) {
 		if got := typed(tt.executable); got != tt.want {
 			t.Errorf("%s in a module with %q: %s, want %s", tt.executable, tt.module, got, tt.want)
 		}
+	}
+}
+
+func TestHintsNameTheProgramThatTheDemoHasBuilt(t *testing.T) {
+	t.Chdir(t.TempDir())
+	built := filepath.Join("bin", process.Exe("limpet"))
+	if err := errors.Join(os.Mkdir("bin", 0o755), os.WriteFile(built, nil, 0o755)); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := typed(built), filepath.Join("bin", "limpet"); got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
 

@@ -91,8 +91,7 @@ func (r *reader) writeTugOfWar() {
 	r.edit("tug.go", "Wins[team]++", "Wins[team]++\nt.pay(r, team)")
 	r.edit("main.go", "TugKind()", "TugKind(), ProfileKind()")
 	r.sh(r.game, `go mod init example.com/mygame
-		go mod edit -require github.com/limpet-games/limpet@v0.0.0 -replace "github.com/limpet-games/limpet=$LIMPET_CHECKOUT" \
-			-tool github.com/limpet-games/limpet/cmd/limpet
+		go mod edit -require github.com/limpet-games/limpet@v0.0.0 -replace "github.com/limpet-games/limpet=$LIMPET_CHECKOUT"
 		go mod tidy`)
 }
 
