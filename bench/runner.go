@@ -84,11 +84,10 @@ func (r *runner) execute(measure action) (err error) {
 	return errors.Join(err, errJSON)
 }
 
-// clearSettings removes Limpet's variables from the environment. Those of a cluster that somebody runs would change
-// what is measured.
+// clearSettings removes the variables of Limpet and of Go's collector from the environment. They would change what is measured.
 func clearSettings() (err error) {
 	for _, v := range os.Environ() {
-		if name, _, _ := strings.Cut(v, "="); strings.HasPrefix(name, "LIMPET_") {
+		if name, _, _ := strings.Cut(v, "="); strings.HasPrefix(name, "LIMPET_") || name == "GOGC" || name == "GOMEMLIMIT" {
 			err = errors.Join(err, os.Unsetenv(name))
 		}
 	}
