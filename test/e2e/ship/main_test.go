@@ -28,7 +28,7 @@ const (
 // other versions than this module does.
 const downloadModules = `go mod download && top=$(cd ` + checkout + ` && pwd) && cd "$(mktemp -d)" && trap 'rm -r "$PWD"' EXIT &&
 	go mod init example.com/mygame &&
-	go mod edit -require github.com/limpet-games/limpet@v0.0.0 -replace "github.com/limpet-games/limpet=$top" &&
+	go mod edit -require github.com/limpet-games/limpet@v0.0.0 -replace "github.com/limpet-games/limpet=$top" -tool github.com/limpet-games/limpet/cmd/limpet &&
 	go mod tidy`
 
 func TestMain(m *testing.M) {
