@@ -39,7 +39,7 @@ type Route route.Route
 // A kind with routes for neither inputs nor requests ignores inputs.
 func OnInput[H Handler, In any](f func(h H, r Room, m Member, in In) error) Route {
 	return Route(route.New[H, In, any](route.Input, f, func(e route.Event) ([]byte, error) {
-		in, err := route.Decode[In](e.Data)
+		in, err := route.ArgumentOf[In](&e)
 		if err != nil {
 			return nil, err
 		}

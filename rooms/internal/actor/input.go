@@ -60,7 +60,8 @@ func (r *Room) Input(now time.Time, p Port, w peer.Who, n wire.Input, payload []
 		r.members.Out.TellFailed(m, n, wire.CodeInputFailed, call.FailedText)
 		return
 	}
-	if err := r.calls.CheckFields(call.OnInput, m, payload); err != nil {
+	argument, err := r.calls.CheckInput(m, payload)
+	if err != nil {
 		r.skipInput(m, n)
 		r.calls.RejectInput(m, n, err)
 		return
@@ -71,7 +72,7 @@ func (r *Room) Input(now time.Time, p Port, w peer.Who, n wire.Input, payload []
 		return
 	}
 	r.recordInput(m, journal.Entry{Kind: journal.Input, Input: n, Data: payload})
-	r.applyInput(m, n, payload)
+	r.applyInput(m, n, payload, argument)
 	r.calls.EndAction()
 }
 
@@ -84,11 +85,11 @@ func (r *Room) skipInput(m *member.Member, n wire.Input) {
 	r.env.Commit.Changed()
 }
 
-func (r *Room) applyInput(m *member.Member, n wire.Input, payload []byte) {
+func (r *Room) applyInput(m *member.Member, n wire.Input, payload []byte, argument any) {
 	m.Applied = n
 	r.members.Out.Ack(m)
 	r.env.Commit.Changed()
-	r.calls.Input(m, n, payload)
+	r.calls.Input(m, n, payload, argument)
 }
 
 // Skip discards the member's inputs with the numbers from through to, at the

@@ -84,23 +84,23 @@ func (c *Caller) routeJoin(m *member.Member, data, admitted []byte) (err error) 
 	return err
 }
 
-// Input passes m's input n to the handler.
-func (c *Caller) Input(m *member.Member, n wire.Input, payload []byte) {
+// Input passes m's input n to the handler. argument is nil, or the result of CheckInput.
+func (c *Caller) Input(m *member.Member, n wire.Input, payload []byte, argument any) {
 	c.enterFor(m, n)
 	defer c.Guard()
-	err := c.routeInput(m, payload)
+	err := c.routeInput(m, payload, argument)
 	if c.Returned(OnInput, c.lastType, err) != nil {
 		c.RejectInput(m, n, err)
 	}
 }
 
 // routeInput passes an input to its route.
-func (c *Caller) routeInput(m *member.Member, payload []byte) (err error) {
+func (c *Caller) routeInput(m *member.Member, payload []byte, argument any) (err error) {
 	defer c.survive(&err)
 	c.lastType = ""
 	switch {
 	case c.Handles(route.Input):
-		_, err = c.dispatch(route.Input, route.Event{Member: m, Data: payload})
+		_, err = c.dispatch(route.Input, route.Event{Member: m, Data: payload, Argument: argument})
 	case c.Handles(route.Request): // probably a request that was sent as an input
 		err = route.Reject(c.env.Kind.Routes, route.Input, payload)
 	}
@@ -219,6 +219,14 @@ func (c *Caller) Spectate(to route.Route, m *member.Member, data []byte) (err er
 // outsiderRoles has the roles of the data that clients and backends send. The host checks a backend's settings.
 var outsiderRoles = [...]compat.Role{
 	OnInput: compat.Input, OnRequest: compat.Request, OnJoin: compat.Join, OnCommand: compat.Command, OnConfigure: compat.Create,
+}
+
+// CheckInput is CheckFields for an input. It also returns the result of route.ReadAhead.
+func (c *Caller) CheckInput(m *member.Member, payload []byte) (argument any, err error) {
+	if argument = route.ReadAhead(c.env.Kind.Routes, payload); argument != nil {
+		return argument, nil
+	}
+	return nil, c.CheckFields(OnInput, m, payload)
 }
 
 // CheckFields returns the error with which the data of a client or a backend is rejected, or nil. m is nil for a command.

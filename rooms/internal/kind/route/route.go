@@ -39,6 +39,7 @@ type Event struct {
 	Member        any    // of an input, a request or a join
 	Peer          string // the other room of a message or a reply
 	Data          []byte // for a reply, the message that was sent
+	Argument      any    // of an input: nil, or the result of ReadAhead
 	Admitted      []byte // of a join: the result of its admit function
 	Reply         []byte
 	Err           error // of a reply
