@@ -134,7 +134,7 @@ func (l *Loop) report(began time.Time, playing bool) {
 // CatchUp reads for d what has come while nobody read. It sends nothing.
 func (l *Loop) CatchUp(ctx context.Context, d time.Duration) error {
 	for end := time.Now().Add(d); time.Now().Before(end); {
-		if err := l.turn(ctx, max(0, time.Until(end))); err != nil {
+		if err := l.turn(ctx, time.Until(end)); err != nil {
 			return err
 		}
 	}
@@ -344,7 +344,7 @@ func (l *Loop) turn(ctx context.Context, wait time.Duration) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	n, err := l.wait(wait)
+	n, err := l.wait(max(0, wait))
 	if err != nil {
 		return fmt.Errorf("wait for sockets: %w", err)
 	}
