@@ -24,13 +24,13 @@ func main() {
 		stop()
 	}()
 	limpet := filepath.Join("bin", process.Exe("limpet"))
-	if err := gobuild.Compile(ctx, os.Stdout, "build", "-o", limpet, gobuild.Limpet); err != nil {
+	if err := gobuild.Compile(ctx, os.Stdout, nil, "build", "-o", limpet, gobuild.Limpet); err != nil {
 		fail(err)
 	}
 	err := run(ctx, limpet)
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok { // it has said why
 		os.Exit(exit.ExitCode())
-	} else if err != nil {
+	} else if err != nil && ctx.Err() == nil {
 		fail(err)
 	}
 }

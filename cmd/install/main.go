@@ -8,8 +8,10 @@ package main
 
 import (
 	"context"
+	"encoding/hex"
 	"fmt"
 	"os"
+	"runtime"
 	"runtime/debug"
 
 	"github.com/limpet-games/limpet/cmd/internal/gobuild"
@@ -24,10 +26,14 @@ func main() {
 
 func install(ctx context.Context) error {
 	pkg := gobuild.Limpet
-	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Sum != "" { // otherwise it runs in a checkout
+	var link []string
+	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Sum != "" {
 		pkg += "@" + info.Main.Version
+	} else { // it runs in a checkout, whose path the build would trim
+		_, file, _, _ := runtime.Caller(0)
+		link = []string{"-X", pkg + "/internal/starter.installer=" + hex.EncodeToString([]byte(file))}
 	}
-	if err := gobuild.Compile(ctx, os.Stdout, "install", pkg); err != nil {
+	if err := gobuild.Compile(ctx, os.Stdout, link, "install", pkg); err != nil {
 		return err
 	}
 	fmt.Println("installed limpet; if your shell cannot find it, add the folder bin in `go env GOPATH` to your PATH")

@@ -1,6 +1,7 @@
 package starter
 
 import (
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"os"
@@ -17,6 +18,10 @@ type Source struct{ Version, Checkout string }
 // ErrNoCheckout is returned if this program's source cannot be located.
 var ErrNoCheckout = errors.New("cannot find the Limpet checkout that this program was built from: specify it with --checkout DIR")
 
+// installer is the path of the source file of cmd/install, if that has built this program in a checkout. It is in hexadecimal,
+// because the linker's flags cannot quote every path.
+var installer string
+
 // Own returns the source that this program was built from, so that a new game matches its version.
 func Own() (Source, error) {
 	info, ok := debug.ReadBuildInfo()
@@ -25,7 +30,8 @@ func Own() (Source, error) {
 	}
 	_, file, _, _ := runtime.Caller(0)
 	program, _ := os.Executable()
-	return sourceOf(info, file, program)
+	installedBy, _ := hex.DecodeString(installer) // cmd/install has encoded it
+	return sourceOf(info, file, string(installedBy), program)
 }
 
 // sourceOf reads a program's build information. Unless the go command has downloaded its source, sourceOf prefers

@@ -35,6 +35,7 @@ var allowed = map[string]string{
 	"game.DecodeInto": "a Source",
 	"game.readValue":  "a part of a Source",
 	"game.NewDraft":   "an import fails on an unknown field",
+	"route.ReadAhead": "it fails on an unknown field",
 
 	"call.routeInput":   "screened by Caller.CheckFields",
 	"call.routeRequest": "screened by Caller.CheckFields",
