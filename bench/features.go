@@ -240,7 +240,9 @@ func (f *featureRun) pass(ctx context.Context) error { return ask(ctx, f.table, 
 
 // visit and create take a new connection, because one may join only a few times per second.
 func (f *featureRun) visit(ctx context.Context) error {
-	return f.enter(ctx, func(c *client.Client) (*client.Room, error) { return c.Join(ctx, wire.ModeJoin, "table", f.nextTable(), nil) })
+	return f.enter(ctx, func(c *client.Client) (*client.Room, error) {
+		return c.Join(ctx, wire.ModeJoin, "table", f.nextTable(), nil)
+	})
 }
 
 func (f *featureRun) create(ctx context.Context) error {
