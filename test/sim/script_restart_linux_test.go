@@ -196,6 +196,28 @@ func TestScriptedRestartAfterOneThatLeftItsMarker(t *testing.T) {
 	})
 }
 
+// The outage may have been noticed when the restart is ordered, or show only in the write of the marker.
+func TestScriptedRestartWaitsOutAShortOutage(t *testing.T) {
+	runScript(t, 2, func(s *script) {
+		s.serve(turnstileKinds...)
+		n := s.hosts[0]
+		all := s.enterTurnstiles(n, turnstileKinds...)
+		defer all.close()
+		for _, before := range []time.Duration{0, 2 * time.Second} {
+			s.store.outages.Add(1)
+			time.Sleep(before)
+			time.AfterFunc(3*time.Second, func() { s.store.outages.Add(-1) })
+			s.request(http.MethodPost, "/v1/restart", fmt.Sprintf(`{"host":%q}`, n.name))
+			if got, want := s.followRestart(s.r, s.current(n), loadProgram), (restartReport{Rooms: len(all), Shared: len(all)}); got != want {
+				s.t.Fatalf("%s into an outage, the restart reports %+v, want %+v", before, got, want)
+			}
+			all.pass()
+			time.Sleep(settleTime)
+		}
+		all.wantUndisturbed()
+	})
+}
+
 func TestScriptedRefusedRestartsChangeNothing(t *testing.T) {
 	runScript(t, 2, func(s *script) {
 		s.serve(turnstileKinds...)

@@ -147,8 +147,8 @@ func (ho *Handover) stopAdmission(away bool) error {
 	return nil
 }
 
-// errRestartNeedsStore rejects a handover that could lose unsaved state.
-var errRestartNeedsStore = &wire.Error{Code: wire.CodeUnavailable, RetryMS: 1000,
+// ErrRestartNeedsStore rejects a handover that could lose unsaved state. It can be tried again when the store is back.
+var ErrRestartNeedsStore = &wire.Error{Code: wire.CodeUnavailable, RetryMS: 1000,
 	Text: "store outage: recent changes to this host's rooms exist only in its memory"}
 
 func (ho *Handover) mayRestartLocked(away bool) error {
@@ -164,7 +164,7 @@ func (ho *Handover) mayRestartLocked(away bool) error {
 	case ho.draining():
 		return wire.Refuse(wire.CodeBusy, "host is draining: stop it, or cancel the drain")
 	case ho.health.Unavailable():
-		return errRestartNeedsStore
+		return ErrRestartNeedsStore
 	case in != nil && in.Marks >= lease.MaxRestarts:
 		return wire.Refuse(wire.CodeUnavailable, fmt.Sprintf("process has restarted in place %d times: drain it and "+
 			"start a new one", in.Marks))
@@ -219,7 +219,7 @@ func (ho *Handover) announce(ctx context.Context, head *handover.Header, l *Hand
 	}
 	if err != nil {
 		file.Abort()
-		return nil, fmt.Errorf("write restart marker: %w", err)
+		return nil, fmt.Errorf("%w: write restart marker: %w", ErrRestartNeedsStore, err)
 	}
 	tell(ctx)
 	return file, nil
