@@ -47,7 +47,7 @@ func (s *stage) restored(t *testing.T, cold string) {
 	defer cancel()
 	before := s.saved(ctx, t)
 	s.restartRedis(ctx, t, func(t *testing.T) {
-		if err := os.RemoveAll(filepath.Join(s.dir, files)); err != nil {
+		if err := os.RemoveAll(filepath.Join(s.c.RedisDir, files)); err != nil {
 			t.Fatal(err)
 		}
 		s.operate(t, "restore")

@@ -271,12 +271,12 @@ const files = "appendonlydir"
 
 func (s *stage) keepCopy(t *testing.T) {
 	t.Helper()
-	replace(t, filepath.Join(s.dir, files), filepath.Join(s.dir, "copy"))
+	replace(t, filepath.Join(s.c.RedisDir, files), filepath.Join(s.dir, "copy"))
 }
 
 func (s *stage) useCopy(t *testing.T) {
 	t.Helper()
-	replace(t, filepath.Join(s.dir, "copy"), filepath.Join(s.dir, files))
+	replace(t, filepath.Join(s.dir, "copy"), filepath.Join(s.c.RedisDir, files))
 }
 
 func replace(t *testing.T, from, to string) {

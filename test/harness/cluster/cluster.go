@@ -37,7 +37,7 @@ var Secret = strings.Repeat("limpet-test-key-", 4)
 
 // Config says what to run.
 type Config struct {
-	Dir      string // logs, keys, Redis' files
+	Dir      string // logs, keys
 	Gatewayd string // binaries
 	Roomd    string
 	Data     string // the hosts' SQLite directory; empty: they use Redis
@@ -87,6 +87,7 @@ type Cluster struct {
 	net      Loopback
 	key      string // file
 	Redis    *Process
+	RedisDir string // has its files
 	Hosts    []*Process
 	Gateways []*Process
 }
@@ -108,7 +109,11 @@ func Start(ctx context.Context, cfg Config) (*Cluster, error) {
 			listen = append(listen, c.addr(at))
 		}
 	}
-	c.Redis = c.process("redis", NodeRedis, redisArgv(cfg.Dir, listen...))
+	var err error
+	if c.RedisDir, err = redisDir(cfg.Dir); err != nil {
+		return nil, err
+	}
+	c.Redis = c.process("redis", NodeRedis, redisArgv(c.RedisDir, listen...))
 	for i := range cfg.Hosts {
 		c.Hosts = append(c.Hosts, c.host(i))
 	}

@@ -5,14 +5,20 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
 )
 
-// LaunchRedis starts a Redis at an IP address and the default port, with its files in dir, and waits until it listens.
+// LaunchRedis starts a Redis at an IP address and the default port, with its log in dir, and waits until it listens.
 func LaunchRedis(ctx context.Context, dir, ip string, prefix ...string) (*Process, error) {
-	p, err := Launch(Command{Name: "redis", Dir: dir, Argv: slices.Concat(prefix, redisArgv(dir, ip))})
+	files, err := redisDir(dir)
+	if err != nil {
+		return nil, err
+	}
+	p, err := Launch(Command{Name: "redis", Dir: dir, Argv: slices.Concat(prefix, redisArgv(files, ip))})
 	if err != nil {
 		return nil, err
 	}
@@ -36,6 +42,13 @@ func StoreURL(url string) string {
 		return url + "&assume_durable=true"
 	}
 	return url + "?assume_durable=true"
+}
+
+// redisDir makes the directory for the files of a Redis that logs to dir. That is dir itself, unless the variable REDIS_FILES names a
+// place for them, as test/suite does in memory. A Redis that syncs each write stands still while other tests fill its disk's queue.
+func redisDir(dir string) (string, error) {
+	files := filepath.Join(os.Getenv("REDIS_FILES"), dir)
+	return files, os.MkdirAll(files, 0o700)
 }
 
 func redisArgv(dir string, ips ...string) []string {

@@ -74,7 +74,7 @@ func (s *Server) start(ctx context.Context, cfg ServeConfig) error {
 	return err
 }
 
-// StartRedis adds a Redis to the server's processes, with its files in dir.
+// StartRedis adds a Redis to the server's processes, with its log in dir.
 func (s *Server) StartRedis(ctx context.Context, dir string, prefix ...string) error {
 	ip := NewLoopback().Addr(NodeRedis)
 	redis, err := LaunchRedis(ctx, dir, ip, prefix...)
