@@ -3,6 +3,7 @@
 package main
 
 import (
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -26,7 +27,13 @@ func TestTheReadmesCommandsBuildLimpet(t *testing.T) {
 	if out, err := run("go", "run", "./cmd/install"); err != nil {
 		t.Fatalf("install: %v\n%s", err, out)
 	}
-	if out, err := run(filepath.Join(bin, process.Exe("limpet")), "help"); err != nil || !strings.Contains(out, "dev") {
-		t.Errorf("the installed command: %v\n%s", err, out)
+	// Its paths are trimmed, and it runs elsewhere, so only the installer can have told it of the checkout.
+	create := exec.CommandContext(t.Context(), filepath.Join(bin, process.Exe("limpet")), "new", "mygame")
+	create.Dir = t.TempDir()
+	if out, err := create.CombinedOutput(); err != nil {
+		t.Fatalf("the installed command: %v\n%s", err, out)
+	}
+	if mod, err := os.ReadFile(filepath.Join(create.Dir, "mygame", "go.mod")); err != nil || !strings.Contains(string(mod), "\nreplace ") {
+		t.Errorf("the new game does not use the checkout: %v\n%s", err, mod)
 	}
 }

@@ -1,7 +1,6 @@
 package gobuild
 
 import (
-	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -38,17 +37,18 @@ func TestFlagsLeaveTheUsersAlone(t *testing.T) {
 	}
 }
 
-func TestProgressCountsPackagesAndKeepsErrors(t *testing.T) {
+func TestProgressReportsStepsAndKeepsErrors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var told []string
-		p := NewProgress(func(count int, pkg string) { told = append(told, fmt.Sprint(count, " ", pkg)) })
-		for _, text := range []string{"io\na/", "b\nos\n# a/b\nb.go:3: wrong"} {
+		p := NewProgress(func(step string) { told = append(told, step) })
+		for _, text := range []string{"go: downloading a v1\n", "go: downloading b v2\nio\na/", "b\nos\n# a/b\nb.go:3: wrong"} {
 			if _, err := io.WriteString(p, text); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(progressEvery)
 		}
-		if !slices.Equal(told, []string{"2 a/b"}) || p.String() != "# a/b\nb.go:3: wrong" {
+		want := []string{"downloading b v2", "compiling package 2, a/b; only the first build takes minutes"}
+		if !slices.Equal(told, want) || p.String() != "# a/b\nb.go:3: wrong" {
 			t.Errorf("progress %q, errors %q", told, p)
 		}
 	})

@@ -153,8 +153,8 @@ func (g *game) compile(ctx context.Context, platform string, page *bundle.Page, 
 		return "", err
 	}
 	args := append([]string{"build", "-v", t.mod, "-buildvcs=false", "-overlay", overlay, "-o", program}, buildFlags(t.GOFLAGS, platform, gobuild.WithCgo())...)
-	packages := bytes.Count(list, []byte(`"ImportPath"`)) + 1 // with the generated one
-	progress := gobuild.NewProgress(func(count int, _ string) { logf("compiling package %d of at most %d", count, packages) })
+	progress := gobuild.NewProgress(func(step string) { logf("%s", step) })
+	progress.Packages = bytes.Count(list, []byte(`"ImportPath"`)) + 1 // with the generated one
 	_, err = t.runWith(ctx, env, progress, append(args, g.ImportPath)...)
 	return text, err
 }

@@ -40,7 +40,7 @@ func compile(ctx context.Context, roomd, dir string, out *Terminal, env, flags [
 	}
 	binary := filepath.Join(dir, process.Exe("roomd"))
 	out.Event("dev", "building %s", roomd)
-	progress := gobuild.NewProgress(func(count int, pkg string) { out.Event("dev", gobuild.ProgressFormat, count, pkg) })
+	progress := gobuild.NewProgress(func(step string) { out.Event("dev", "%s", step) })
 	cmd := goCommand(ctx, roomd, append([]string{"build", "-v", "-o", binary}, flags...)...)
 	cmd.Env, cmd.Stdout, cmd.Stderr = append(cmd.Environ(), env...), progress, progress
 	switch err := cmd.Run(); {
