@@ -299,6 +299,9 @@ func (f *Set) rewordError(err error) error {
 	text := err.Error()
 	if name, ok := strings.CutPrefix(text, "flag provided but not defined: -"); ok {
 		name = strings.TrimPrefix(name, "-")
+		if strings.IndexAny(name, "0123456789") == 0 {
+			return fmt.Errorf("-%s looks like a flag: put -- before a negative number, and all flags before that", name)
+		}
 		return fmt.Errorf("unknown flag --%s%s", name, f.flagHint(name))
 	}
 	if name, ok := strings.CutPrefix(text, "flag needs an argument: -"); ok {

@@ -134,6 +134,8 @@ func TestOperandsStandAnywhere(t *testing.T) {
 		{"a --rate 7 -- --b", "a --b", ""},
 		{"a --rate 7", "", "want ROOM HOST"},
 		{"a b --rate 7 c", "", `unexpected argument "c"`},
+		{"a -5", "", "-5 looks like a flag: put -- before a negative number, and all flags before that"},
+		{"a --rate 7 -- -5", "a -5", ""},
 		{"a --rat 7 b", "", "unknown flag --rat: did you mean --rate?"},
 	} {
 		var errOut bytes.Buffer
