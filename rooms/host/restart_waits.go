@@ -11,7 +11,7 @@ import (
 
 const (
 	// outagePatience is how long a restart waits for the store. A stall of the store's disk is an outage after less than a
-	// second, and is no reason to halt a rollout.
+	// second, and is no reason to halt a rollout. An order waits too, and must be answered within the 15 s of an operator's request.
 	outagePatience = 10 * time.Second
 	outagePoll     = 100 * time.Millisecond
 )
