@@ -34,7 +34,7 @@ func (s *stage) operate(t *testing.T, name string) {
 		t.Fatal(err)
 	}
 	cmd := exec.CommandContext(t.Context(), "sh", "-euc", string(found[1]))
-	cmd.Dir, cmd.Env = dir, append(os.Environ(), "REDIS="+s.c.RedisURL(), "DATA="+s.dir)
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), "REDIS="+s.c.RedisURL(), "DATA="+s.c.RedisDir)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", name, err, out)
 	}
